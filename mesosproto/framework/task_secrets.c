@@ -73,7 +73,7 @@ static const char *unfit_for_variable(struct pk_bytes value)
 }
 
 /* Asks for every secret, also after the first that is missing, so that all are fetched together. */
-char *task_secrets_missing(const struct task_secrets *s, int64_t age_ms)
+char *task_secrets_missing(const struct task_secrets *s, int64_t age_ms, bool *is_refused)
 {
 	char *missing = NULL;
 	bool has_reason = false;
@@ -94,6 +94,8 @@ char *task_secrets_missing(const struct task_secrets *s, int64_t age_ms)
 				      secret_source_name(value_str(use, "source")),
 				      has_reason ? reason : "the gateway has been asked for it");
 	}
+	if (is_refused != NULL)
+		*is_refused = has_reason;
 	return missing;
 }
 

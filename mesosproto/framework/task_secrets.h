@@ -57,8 +57,9 @@ void task_secret_uses(const json_t *workload, const json_t *task, size_t index, 
 void task_secret_url_uses(const json_t *task, json_t *uses);
 
 /* Returns NULL if a launch can have all secrets, and else an owned phrase: "the secret a/b: it does not exist".
- * `age_ms` is the age of the need for that launch. */
-char *task_secrets_missing(const struct task_secrets *s, int64_t age_ms);
+ * `age_ms` is the age of the need for that launch. Unless it is NULL, `is_refused` is set to whether a secret is
+ * missing for another reason than a pending answer. */
+char *task_secrets_missing(const struct task_secrets *s, int64_t age_ms, bool *is_refused);
 
 /* A scheduler's record of one task's secret files. It is all zero after a failover. */
 struct secret_files {

@@ -54,8 +54,9 @@ struct demand {
 	int count;
 	int reservable; /* for a resident service: how many instances may get a new reservation */
 	bool is_move;   /* it asks for room for a copy of existing volumes, and is in no queue */
-	char *missing_secret; /* why it cannot launch, or NULL: see secrets.h */
-	bool asks;            /* it is in the list of ask.h */
+	char *missing_secret;   /* why it cannot launch, or NULL: see secrets.h */
+	bool is_secret_refused; /* otherwise the answer about the missing secret is pending */
+	bool asks;              /* it is in the list of ask.h */
 	/* These three are NULL until demand_prepare, so that a long queue stays small. */
 	json_t *workload, *roles;
 	struct constraints *constraints;

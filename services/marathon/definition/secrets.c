@@ -8,7 +8,8 @@ static struct task_secrets secrets_of(const struct marathon *m, const struct spe
 void secrets_check_demand(struct marathon *m, struct demand *d)
 {
 	struct task_secrets secrets = secrets_of(m, d->spec);
-	char *missing = task_secrets_missing(&secrets, m->now_ms - d->queued_at);
+	char *missing = task_secrets_missing(&secrets, m->now_ms - d->queued_at,
+					     &d->is_secret_refused);
 
 	m->offers_stale |= d->missing_secret != NULL && missing == NULL;
 	free(d->missing_secret);

@@ -6,7 +6,7 @@
 
 #include "marathon/launch.h"
 
-/* Sets d->missing_secret anew. Call it before a launch. */
+/* Sets d->missing_secret and d->is_secret_refused anew. Call it before a launch. */
 void secrets_check_demand(struct marathon *m, struct demand *d);
 void secrets_launched(struct marathon *m, struct instance *i);
 /* Returns whether the message was an agent's answer about secret files. */

@@ -22,7 +22,7 @@ bool run_has_secrets(struct jobs *all, struct run *r)
 {
 	struct task_secrets secrets = secrets_of(all, r->job, r->job->secrets);
 	char *missing = task_secrets_missing(&secrets,
-					     all->now_ms - most(r->created_at, r->retry_at));
+					     all->now_ms - most(r->created_at, r->retry_at), NULL);
 	char *message = missing != NULL ? pk_asprintf("It waits for %s.", missing) : NULL;
 
 	if (missing != NULL || r->lacks_secret)

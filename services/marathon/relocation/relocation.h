@@ -65,6 +65,7 @@ struct relocation {
 		json_t *tasks; /* the set of the ids of those that have yet to end, or NULL */
 		int64_t launched_at;
 		int64_t awaited_at; /* when the copy was ready for the stop; 0: it is not */
+		int64_t refused_at; /* since when a secret has been refused; 0: none is */
 	} trial;
 	/* The record may be from an older state of the store, so a volume is released only on this leader's evidence. */
 	bool knows_copy; /* before the commit, the copy had no data of its own */

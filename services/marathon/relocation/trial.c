@@ -122,29 +122,56 @@ void relocation_trial_stop(struct marathon *m, struct relocation *r)
 	r->trial.tasks = NULL;
 }
 
+/* Returns for how long a secret has been refused without a break. It asks again, because the last offer may be old. */
+static int64_t review_secrets(struct marathon *m, struct relocation *r)
+{
+	if (r->demand.spec != NULL)
+		secrets_check_demand(m, &r->demand);
+	if (!r->demand.is_secret_refused)
+		r->trial.refused_at = 0;
+	else if (r->trial.refused_at == 0)
+		r->trial.refused_at = m->now_ms;
+	return r->trial.refused_at != 0 ? m->now_ms - r->trial.refused_at : 0;
+}
+
+static void explain_wait(struct relocation *r)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (r->demand.missing_secret != NULL)
+		pk_buf_printf(&text, "The move waits for %s", r->demand.missing_secret);
+	else
+		pk_buf_add_str(&text,
+			       "The target has yet to show that it can start the app's container");
+	relocation_say(r, pk_buf_str(&text));
+	pk_buf_release(&text);
+}
+
 bool relocation_trial_is_awaited(struct marathon *m, struct relocation *r,
 				 const struct instance *source)
 {
-	const char *host = value_str(r->move, "toHost"), *secret = r->demand.missing_secret;
-
 	if (!is_needed(r, source))
 		return false;
-	if (r->trial.awaited_at == 0)
+	if (r->trial.awaited_at == 0) {
 		r->trial.awaited_at = m->now_ms;
-	int64_t waited_ms = m->now_ms - r->trial.awaited_at;
+		r->trial.refused_at = 0;
+	}
+	/* No task can start without a master, and state_at advances during that time. */
+	int64_t waited_ms = m->now_ms - most(r->trial.awaited_at, r->state_at),
+		refused_ms = review_secrets(m, r);
+	bool is_late = waited_ms >= m->options->launch_timeout_ms;
 
 	if (m->sweep_until <= m->now_ms)
 		offers_sweep(m);
-	if (secret != NULL && waited_ms >= RELOCATION_BRIEF_MS)
+	if (r->demand.missing_secret != NULL && (is_late || refused_ms >= RELOCATION_BRIEF_MS))
 		relocation_end(m, r, "The app could not start again, because it would wait for %s",
-			       secret);
-	else if (waited_ms >= m->options->launch_timeout_ms)
+			       r->demand.missing_secret);
+	else if (is_late)
 		relocation_end(
 			m, r, "%s has not started the app's container within --task_launch_timeout",
-			host);
-	else if (waited_ms >= REPEAT_MS)
-		relocation_say(r,
-			       "The target has yet to show that it can start the app's container");
+			value_str(r->move, "toHost"));
+	else if (m->now_ms - r->trial.awaited_at >= REPEAT_MS)
+		explain_wait(r);
 	return true;
 }
 

@@ -38,6 +38,7 @@ struct world {
 	json_t *policy;              /* of admission; NULL: the default */
 	json_t *fields;              /* the header fields of the last reply, as one string */
 	int renewals[WORLD_AGENTS];  /* how often each machine has taken a new agent id */
+	enum secret_state secret_state; /* of the secret "known", for a launch */
 	bool suppressed, lost[WORLD_AGENTS];
 	bool withheld[WORLD_AGENTS]; /* the agent runs its tasks, but is not offered */
 	bool ends;                   /* no core_start follows this core_free */
@@ -92,9 +93,12 @@ static inline json_t *world_next_read(struct world *w)
 
 static inline struct secret_answer world_secret(void *world, const struct secret_ask *ask)
 {
-	(void)world;
+	const struct world *w = world;
+
 	if (strcmp(ask->source, "known") != 0)
 		return (struct secret_answer){ .state = SECRET_FOREIGN };
+	if (ask->purpose == SECRET_TO_PREPARE && w->secret_state != SECRET_KNOWN)
+		return (struct secret_answer){ .state = w->secret_state, .reason = "as planned" };
 	return (struct secret_answer){ SECRET_KNOWN, pk_bytes_str("pw"), 1, NULL };
 }
 
@@ -425,15 +429,20 @@ static inline void world_wait(struct world *w, int64_t ms)
 	}
 }
 
+static inline void world_subscribe(struct world *w)
+{
+	w->suppressed = false;
+	world_send(w, json_pack("{ss s{s{ss}}}", "type", "SUBSCRIBED", "subscribed", "framework_id",
+				"value", "f"));
+	world_commit(w, SIZE_MAX);
+}
+
 static inline void world_elect(struct world *w)
 {
 	json_array_clear(w->requests);
 	json_array_clear(w->reads);
 	core_start(w);
-	w->suppressed = false;
-	world_send(w, json_pack("{ss s{s{ss}}}", "type", "SUBSCRIBED", "subscribed", "framework_id",
-				"value", "f"));
-	world_commit(w, SIZE_MAX);
+	world_subscribe(w);
 }
 
 /* The scheduler dies amid its effects, and another leads after `down_ms`. */

@@ -264,6 +264,92 @@ static void a_target_that_fails_its_trial_stops_no_task(void **state)
 	end(&f, "a1");
 }
 
+static void begin_move_with_secret(struct fixture *f, enum secret_state state)
+{
+	begin(f, 1);
+	story_expect(&f->w, "PUT /v2/apps/db {\"env\": {\"P\": {\"secret\": \"s\"}}, "
+			    "\"secrets\": {\"s\": {\"source\": \"known\"}}} -> 200");
+	run(f, 3, 0);
+	f->w.secret_state = state;
+	move_to(f, "a1");
+}
+
+static void a_refused_secret_ends_the_move(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin_move_with_secret(&f, SECRET_REFUSED);
+	run(&f, 20, 0);
+	expect_move(&f, "failed", "the secret known: as planned");
+	story_expect(&f.w, "tasks -> [{\"task_id\": {\"value\": \"~._app.2\"}}]");
+	end(&f, "a0");
+}
+
+static void a_move_waits_for_a_slow_secret(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin_move_with_secret(&f, SECRET_ASKED);
+	run(&f, 25, 0);
+	expect_move(&f, "copying", "the secret known: the gateway has been asked");
+	for (int outage = 0; outage < 2; outage++) {
+		f.w.secret_state = SECRET_REFUSED;
+		run(&f, 6, 0);
+		f.w.secret_state = SECRET_ASKED;
+		run(&f, 6, 0);
+	}
+	f.w.secret_state = SECRET_KNOWN;
+	run(&f, 15, 0);
+	end(&f, "a1");
+}
+
+static void a_secret_that_never_comes_ends_the_move(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin_move_with_secret(&f, SECRET_ASKED);
+	((struct core *)f.w.core)->options.launch_timeout_ms = 20000;
+	run(&f, 30, 0);
+	expect_move(&f, "failed", "the secret known");
+	end(&f, "a0");
+}
+
+static void a_secret_that_returns_is_noticed_without_an_offer(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin_move_with_secret(&f, SECRET_REFUSED);
+	run(&f, 5, 0);
+	f.w.withheld[1] = true;
+	f.w.secret_state = SECRET_KNOWN;
+	run(&f, 20, 0);
+	f.w.withheld[1] = false;
+	run(&f, 15, 0);
+	end(&f, "a1");
+}
+
+static void time_without_a_master_does_not_count_against_the_trial(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin_move_with_secret(&f, SECRET_ASKED);
+	((struct core *)f.w.core)->options.launch_timeout_ms = 8000;
+	run(&f, 5, 0);
+	memset(f.w.withheld, true, sizeof(f.w.withheld));
+	marathon_disconnected(core_of(&f.w));
+	run(&f, 15, 0);
+	memset(f.w.withheld, false, sizeof(f.w.withheld));
+	f.w.secret_state = SECRET_KNOWN;
+	world_subscribe(&f.w);
+	run(&f, 15, 0);
+	end(&f, "a1");
+}
+
 static void an_app_that_keeps_ending_on_the_target_returns_with_its_writes(void **state)
 {
 	struct fixture f;
@@ -329,6 +415,11 @@ int main(void)
 		cmocka_unit_test(a_failed_move_leaves_only_the_original),
 		cmocka_unit_test(a_new_definition_ends_the_move),
 		cmocka_unit_test(a_target_that_fails_its_trial_stops_no_task),
+		cmocka_unit_test(a_refused_secret_ends_the_move),
+		cmocka_unit_test(a_move_waits_for_a_slow_secret),
+		cmocka_unit_test(a_secret_that_never_comes_ends_the_move),
+		cmocka_unit_test(a_secret_that_returns_is_noticed_without_an_offer),
+		cmocka_unit_test(time_without_a_master_does_not_count_against_the_trial),
 		cmocka_unit_test(an_app_that_keeps_ending_on_the_target_returns_with_its_writes),
 		cmocka_unit_test(a_move_can_be_cancelled_at_any_step),
 		cmocka_unit_test(an_original_that_cannot_be_reached_is_set_aside),
