@@ -28,12 +28,15 @@ def instances(c: ReferenceCluster, app: str) -> list[Json]:
 
 
 def wait_whole(c: ReferenceCluster, app: str, count: int) -> None:
+    """Waits for healthy and ready members. A new NameNode is healthy before it is ready."""
     def check() -> None:
         running = {machine.ip for machine in c.running()}
-        expect(f"healthy tasks of {app}", sum(
-            task["host"] in running and task["state"] == "TASK_RUNNING"
+        fields = c.api(f"/marathon/v2/apps{app}?embed=app.readiness")["app"]
+        unready = {result["taskId"] for result in fields["readinessCheckResults"] if not result["ready"]}
+        expect(f"healthy and ready tasks of {app}", sum(
+            task["host"] in running and task["state"] == "TASK_RUNNING" and task["id"] not in unready
             and any(result["alive"] for result in task.get("healthCheckResults", []))
-            for task in instances(c, app)), count)
+            for task in fields["tasks"]), count)
     c.eventually(check)
 
 
@@ -191,7 +194,7 @@ def refuse_hadoop_3(c: ReferenceCluster, apps: dict[str, int]) -> None:
     """The official image's version ends on each kind of volume, and names the way back."""
     hadoop.push(c.registry)
     c.paddock(f"package update {HDFS} --yes --set service.image={hadoop.IMAGE} --no-wait", "shop")
-    for app, count in apps.items():  # The update stops at its first member, which is the highest.
+    for app, count in apps.items():  # If all members are ready, the update begins with the highest, and stops there.
         said = c.controls[0].wait_says(f"paddock logs {app}-{count - 1} --lines 3", "has data of Hadoop 2")
     c.paddock("--timeout 10m " + printed(said, r"Run paddock (package rollback \S+)\. ") + " --yes", "shop")
     for app, count in apps.items():
