@@ -134,6 +134,13 @@ def active_manager(c: Cluster) -> tuple[str, Machine]:
     return c.site.wait("an active resource manager", find, 3)[0]
 
 
+def has_application_master(c: Cluster, manager: str) -> bool:
+    """Returns whether the job's ApplicationMaster is on a node manager that has registered, or the job has ended."""
+    job, = c.ask(f"{manager}/apps")["apps"]["app"]
+    nodes = (c.ask(f"{manager}/nodes?states=RUNNING")["nodes"] or {}).get("node", [])
+    return job["finalStatus"] != "UNDEFINED" or job.get("amHostHttpAddress") in [n["nodeHTTPAddress"] for n in nodes]
+
+
 def count_words(c: Cluster, url: str) -> None:
     home = c.controls[0]
     manager, machine = active_manager(c)
@@ -145,6 +152,9 @@ def count_words(c: Cluster, url: str) -> None:
     cut = time.time()
     manager, _ = active_manager(c)
     print(f"      the other resource manager was active after {time.time() - cut:.0f} s", flush=True)
+    # If the ApplicationMaster was on that machine too, YARN waits two minutes before it starts another one.
+    c.eventually(lambda: expect("the job has an ApplicationMaster", has_application_master(c, manager), True))
+    print(f"      the job had an ApplicationMaster after {time.time() - cut:.0f} s", flush=True)
     home.wait_says(f"curl -fs -m 20 {manager}/apps", '"state":"(FINISHED|FAILED|KILLED)"')
     job, = c.ask(f"{manager}/apps")["apps"]["app"]
     expect("the job's status, and whether it ran at the power cut",
