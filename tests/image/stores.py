@@ -38,7 +38,7 @@ def set_up(owner: ApplianceOwner, nodes: list[Machine]) -> None:
 
     options = ["--from=emulator.conf", f"--update-key={key().with_suffix('.pem')}"]
     follow_page(owner.home, [*(f"{node.ip}/24" for node in nodes), *options], boot, {"restart", "reboot"},
-                "--time=2m --rate=10 --workload=register,set,lock")
+                120, "--rate=10 --workload=register,set,lock")
     owner.paddock("node logs n1 store", says="paddock-store")
 
 

@@ -20,6 +20,7 @@ from lab.ensemble import jars
 from lab.machines import PATIENCE_SECONDS, printed
 from lab.scenarios import Broken, expect
 from lab.secure import tls_context
+from lab.web import Json
 from store_sessions import refused, session, word
 
 JARS = ("curator-framework", "curator-client", "zookeeper", "zookeeper-jute", "guava", "slf4j-api", "slf4j-simple",
@@ -86,8 +87,19 @@ def revoke(owner: Owner, servers: str) -> None:
     owner.paddock("client revoke shop", status=1, says="no client certificate")
 
 
+def verdict_with_faults(owner: Owner, home: Path, count: int, seconds: int, load: str) -> Json:
+    """Lengthens the test until it holds `count` faults, since one may take all its time. Every run must be valid."""
+    for length in seconds, 2 * seconds, 4 * seconds:
+        owner.paddock(f"consistency --faults --yes --time={length}s {load} --out=result-{length}",
+                      says="(?m)^valid: .* by Paddock's promises")
+        verdict: Json = json.loads((home / f"result-{length}/verdict.json").read_text())
+        if len(verdict["faults"]) >= count:
+            break
+    return verdict
+
+
 def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None], faults: set[str],
-                load: str = "--time=12s") -> None:
+                seconds: int = 12, load: str = "") -> None:
     """`nodes` are the addresses for `cluster create`, and then its options. A test with `load` must cause `faults`."""
     owner, company, host = Owner(home), Company(home), nodes[0].partition("/")[0]
     create = (f"cluster create paddock-secrets --store-only {' '.join(nodes)} store.paddock.knownClientsOnly=true "
@@ -105,8 +117,7 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
-    owner.paddock(f"consistency --faults --yes {load} --out=result", says="(?m)^valid: .* by Paddock's promises")
-    verdict = json.loads((home / "result/verdict.json").read_text())
+    verdict = verdict_with_faults(owner, home, len(faults), seconds, load)
     expect("the faults", {fault["name"] for fault in verdict["faults"]}, faults)
     leaders = [name for name, states in verdict["states"].items() if any(s["state"] == "leader" for s in states)]
     seen = {s["state"] for states in verdict["states"].values() for s in states}
