@@ -190,6 +190,14 @@ def wait_printed(machine: Machine, text: str) -> None:
         raise Broken(f"Spark has not printed {text!r}:\n{said[-6000:]}")
 
 
+def restart_without_journal_of(c: ReferenceCluster, machine: Machine) -> None:
+    """The NameNodes must find all edits on the other two JournalNodes, though each has missed some at its update."""
+    journal = "-f '^java .*JournalNode$'"
+    machine.run(f"pkill -STOP {journal}")
+    c.paddock(f"--timeout 10m app restart {HDFS}/name", "shop")
+    machine.run(f"pkill -CONT {journal}")
+
+
 def refuse_hadoop_3(c: ReferenceCluster, apps: dict[str, int]) -> None:
     """The official image's version ends on each kind of volume, and names the way back."""
     hadoop.push(c.registry)
@@ -247,6 +255,9 @@ def spark_outlives_the_active_name_node() -> None:
         port, = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
         home.wait_says(f"curl -fs '{spare.ip}:{port}/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
                        '"LastWrittenTxId" : [1-9]')
+        restart_without_journal_of(c, home)
+        for app, count in apps.items():
+            wait_whole(c, app, count)
         refuse_hadoop_3(c, apps)
         home.run(f"{submit} read 2>&1", says=r"the sum is 499999500000\b")
         c.paddock(f"package uninstall {HDFS} --volumes --yes", "shop")

@@ -236,6 +236,45 @@ takes_writes() {
 		jmx "$1.$domain:$NAME_HTTP_PORT" Info::Safemode | grep -q '"Safemode" : ""'
 }
 
+oldest_checkpoint() {
+	for member in name-0 name-1; do
+		jmx "$member.$domain:$NAME_HTTP_PORT" Info::JournalTransactionInfo | sed -n 's/.*MostRecentCheckpointTxId[^0-9]*\([0-9]*\).*/\1/p'
+	done | sort -n | grep -m 1 .
+}
+
+# download_segment TXID writes a finished segment to the file "copy" on the volume, and prints its name. Each connection
+# reaches a random JournalNode, and perhaps only one has that segment.
+download_segment() {
+	for _ in $(seq 30); do
+		if get -m 300 -D headers -o "$volume/hdfs/copy" "http://$JOURNALS/getJournal?jid=hdfs&segmentTxId=$1"; then
+			! grep -m 1 -o 'edits_[0-9]*-[0-9]*' headers || return 0
+		elif [ $? != 22 ]; then
+			break
+		fi
+	done
+	return 1
+}
+
+# A NameNode reads the edits since its checkpoint from the first two JournalNodes that answer, so each segment must be on
+# two. One that has lost its volume therefore copies them. A segment that it has left unfinished is on both others.
+copy_segments() {
+	current=$volume/hdfs/current
+	last=$(oldest_checkpoint) || return
+	newest=$(find "$current" -name 'edits_*' | sed 's/.*_0*//; s/[^0-9].*//' | sort -n | tail -n 1)
+	while [ $((last + 1)) -lt "$newest" ]; do
+		first=$(printf %019d $((last + 1)))
+		segment=$(find "$current" -name "edits_$first-*[0-9]")
+		if [ -z "$segment" ]; then
+			segment=$(download_segment $((last + 1))) || return
+			if [ ! -e "$current/edits_inprogress_$first" ]; then
+				{ sync -f "$volume/hdfs" || sync; } && mv "$volume/hdfs/copy" "$current/$segment" || return
+			fi
+		fi
+		last=$(echo "$segment" | sed 's/.*-0*//')
+	done
+	rm -f "$volume/hdfs/copy"
+}
+
 # A JournalNode that has started takes no edits until the next segment begins. If it were ready before that, a rolling
 # restart would stop the second one, and the active NameNode would end for lack of a quorum.
 watch_journal() {
@@ -250,6 +289,11 @@ watch_journal() {
 			./hadoop dfsadmin -Ddfs.client.failover.max.attempts=2 -rollEdits || true
 			has_new_segment || sleep 10
 		fi
+	done
+	until copy_segments; do
+		echo "This JournalNode could not copy the edits that it lacks, and tries again in a minute." >&2
+		touch ready # The JournalNode that has them may be down, and its repair may wait for this one.
+		sleep 60
 	done
 	touch ready
 }
