@@ -159,15 +159,10 @@ static void add_consequences(struct table *t, const json_t *trouble)
 	pk_buf_release(&names);
 }
 
-void troubles_print(const struct cli *cli, const json_t *list)
+static void print_known(const struct cli *cli, const json_t *list)
 {
 	int64_t count = value_int(list, "count");
 	int64_t unlisted = count - (int64_t)value_count(list, "troubles");
-
-	if (*value_str(list, "backups") != '\0')
-		cli_say("%s", value_str(list, "backups"));
-	if (count == 0 && value_count(list, "pending") == 0)
-		return;
 	struct table t = table_new("is kind name why");
 
 	DOC_EACH (each, value_at(list, "troubles")) {
@@ -184,6 +179,14 @@ void troubles_print(const struct cli *cli, const json_t *list)
 	table_print(&t, "");
 	if (unlisted > 0)
 		printf("and %lld more\n", (long long)unlisted);
+}
+
+void troubles_print(const struct cli *cli, const json_t *list)
+{
+	if (*value_str(list, "backups") != '\0')
+		cli_say("%s", value_str(list, "backups"));
+	if (value_int(list, "count") > 0)
+		print_known(cli, list);
 	DOC_EACH (source, value_at(list, "pending"))
 		cli_say("the list may lack troubles of the %s, which did not answer in time",
 			json_is_string(source.at) ? json_string_value(source.at) : "");

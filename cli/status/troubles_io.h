@@ -14,7 +14,7 @@ json_t *troubles_from_gateway(struct remote *r);
  * here from the same answers. `daemons` is the result of daemons_status. */
 json_t *troubles_of_local(struct remote *r, const struct cluster *c, const struct health *store,
 			  const json_t *daemons);
-/* Prints nothing if the list is empty or NULL. */
+/* Prints the troubles, if there are any, and names each daemon that has not answered. `list` may be NULL. */
 void troubles_print(const struct cli *cli, const json_t *list);
 
 #endif
