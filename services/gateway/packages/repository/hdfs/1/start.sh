@@ -256,7 +256,8 @@ download_segment() {
 }
 
 # A NameNode reads the edits since its checkpoint from the first two JournalNodes that answer, so each segment must be on
-# two. One that has lost its volume therefore copies them. A segment that it has left unfinished is on both others.
+# two JournalNodes. This function copies the segments that this JournalNode lacks, as after the loss of its volume. It
+# skips a segment that is unfinished here, because both other JournalNodes have that one.
 copy_segments() {
 	current=$volume/hdfs/current
 	last=$(oldest_checkpoint) || return
