@@ -87,12 +87,12 @@ def revoke(owner: Owner, servers: str) -> None:
     owner.paddock("client revoke shop", status=1, says="no client certificate")
 
 
-def verdict_with_faults(owner: Owner, home: Path, count: int, seconds: int, load: str) -> Json:
+def verdict_with_faults(owner: Owner, count: int, seconds: int, load: str) -> Json:
     """Lengthens the test until it holds `count` faults, since one may take all its time. Every run must be valid."""
     for length in seconds, 2 * seconds, 4 * seconds:
         owner.paddock(f"consistency --faults --yes --time={length}s {load} --out=result-{length}",
                       says="(?m)^valid: .* by Paddock's promises")
-        verdict: Json = json.loads((home / f"result-{length}/verdict.json").read_text())
+        verdict: Json = json.loads((owner.home / f"result-{length}/verdict.json").read_text())
         if len(verdict["faults"]) >= count:
             break
     return verdict
@@ -117,7 +117,7 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
-    verdict = verdict_with_faults(owner, home, len(faults), seconds, load)
+    verdict = verdict_with_faults(owner, len(faults), seconds, load)
     expect("the faults", {fault["name"] for fault in verdict["faults"]}, faults)
     leaders = [name for name, states in verdict["states"].items() if any(s["state"] == "leader" for s in states)]
     seen = {s["state"] for states in verdict["states"].values() for s in states}
