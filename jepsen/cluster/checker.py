@@ -3,6 +3,7 @@ amounts() tells how much the rules have judged, because a history in which every
 import collections
 import itertools
 import math
+import re
 from typing import Iterator, NamedTuple, Optional
 
 from history import History, Life, Occurrence, Probe, Report
@@ -182,7 +183,8 @@ def reports_the_truth(h: History) -> Iterator[str]:
         faults = h.during(report.begun - NOTICE_SECONDS, report.ended)
         for event in (fault.event for fault in evident_faults(h, report)):
             names = (event.machine, f"10.0.0.{MACHINES.index(event.machine) + 1}")
-            troubles = report.text.rpartition("the worst first")[2]  # The tables above them name every machine.
+            # The tables above the troubles name every machine.
+            troubles = re.split("the worst first|the list may lack", report.text, maxsplit=1)[-1]
             if report.is_ok or len(faults) == 1 and not any(name in troubles for name in names):
                 yield f"{when} did not report the fault {event}"
 

@@ -148,7 +148,8 @@ def the_status_is_true() -> None:
     off = "50:power:m4:70"
     for events, is_ok, text, rules in (("", True, "", []), ("", False, "", ["rule 6"]), (off, False, "m4 is off", []),
                                        (off, True, "m4", ["rule 6"]), (off, False, "no gateway", ["rule 6"]),
-                                       (off, False, "m4 serving\nthe worst first:\nm1 is slow", ["rule 6"])):
+                                       (off, False, "m4 serving\nthe worst first:\nm1 is slow", ["rule 6"]),
+                                       (off, False, "m4 serving\nthe list may lack troubles", ["rule 6"])):
         expect(f"{events} {is_ok} {text}", broken_rules(events, reports=[Report(100, 101, is_ok, text)]), rules)
 
 
