@@ -81,7 +81,8 @@ export class Reader {
     await this.type("echo sum $((6 * 7))", "sum 42");
     const rows = await this.dialog().locator(".xterm-rows > div").count();
     await eventually("the shell's size", () => this.type("stty size", new RegExp(`^${rows} \\d+`)).then(() => true));
-    await this.type("cat -v", "cat -v");
+    // The terminal echoes Esc only after the shell has left its line editor, so the command says when it runs.
+    await this.type("(echo reading $((2 + 3)); exec cat -v)", "reading 5");
     await this.page.keyboard.press("Escape");
     await this.dialog().getByText("^[").first().waitFor({ state: "attached" });
     await this.page.keyboard.press("Control+c");
