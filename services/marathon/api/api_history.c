@@ -72,13 +72,27 @@ static const struct deployment *present_release(const struct api_call *c)
 	return d;
 }
 
+/* Returns the version that the deployment gave to the app, pod or group; or 0 if it removed the app or pod.
+ * A rollback has a version of its own, but it gives an app one of the app's earlier versions. */
+static int64_t version_after(const struct deployment *d, const char *id)
+{
+	for (const struct change *change = d->changes; change < d->changes + d->change_count;
+	     change++)
+		if (strcmp(change->id, id) == 0)
+			return change->to != NULL ? change->to->version : 0;
+	return d->version;
+}
+
 static void write_previous(struct api_call *c)
 {
 	const struct deployment *d = present_release(c);
 
 	while (d != NULL && (d = next_older(c, d->version)) != NULL) {
 		if (d->state == DEPLOY_SUCCEEDED && !is_partial(d, c->id)) {
-			stamp_write(c->j, "previous", d->version);
+			int64_t version = version_after(d, c->id);
+
+			if (version != 0)
+				stamp_write(c->j, "previous", version);
 			return;
 		}
 	}
