@@ -48,13 +48,22 @@ export class Tab {
   /** Waits until the page's sentence matches. */
   says = (name: string | RegExp) => this.page.getByRole("heading", { level: 1, name }).waitFor();
   shows = (text: string | RegExp) => this.page.getByText(text).first().waitFor();
-  press = (name: string) => this.page.getByRole("button", { name, exact: true }).first().click();
   follow = (name: string) => this.page.getByRole("link", { name }).first().click();
   fill = (label: string, value: string) =>
     this.page
       .getByLabel(new RegExp(`\\b${label}\\b`))
       .and(this.page.locator("input, textarea"))
       .fill(value);
+
+  /** A failure quotes the open dialog, which may say why its button is disabled. */
+  async press(name: string): Promise<void> {
+    try {
+      await this.page.getByRole("button", { name, exact: true }).first().click();
+    } catch (cause) {
+      const [text = "(none is open)"] = await this.page.getByRole("dialog").allInnerTexts();
+      throw new Error(`The button "${name}" cannot be pressed. The dialog says: ${text}`, { cause });
+    }
+  }
 
   /** No script error so far, nothing that axe objects to, no sideways scrolling, in each of the looks. */
   async inspect(name: string, looks: typeof USUAL_LOOKS | typeof ALL_LOOKS = USUAL_LOOKS): Promise<void> {

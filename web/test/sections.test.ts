@@ -151,6 +151,16 @@ describe("the sections of a secure cluster's site", () => {
     await pane("Environment").getByText("right").waitFor();
   });
 
+  it("read a dialog's data again after the scheduler was unavailable", async () => {
+    await tab.page.route("**/apps/mail/outbox", (route) => route.fulfill({ status: 503, body: "No scheduler leads." }));
+    await tab.press("Scale…");
+    await dialog().getByText("No scheduler leads.").waitFor();
+    await tab.page.unrouteAll({ behavior: "wait" });
+    await dialog().getByRole("button", { name: "Scale mail/outbox", disabled: false }).waitFor();
+    assert.doesNotMatch(await dialog().innerText(), /No scheduler leads/);
+    await tab.press("Keep as it is");
+  });
+
   it("say that a removed app does not exist", async () => {
     await cluster.paddock("app", "rm", "mail/outbox");
     await tab.says("mail/outbox does not exist.");

@@ -5,8 +5,8 @@ import { Dialog } from "./Act";
 import { rebase } from "./diff";
 import { Difference } from "./Difference";
 import { FormAndJson, SchemaForm } from "./Form";
-import { messageOf, Refusal } from "./http";
-import { lost, refresh } from "./live";
+import { isTemporary, messageOf, Refusal } from "./http";
+import { lost, refresh, retryDelay } from "./live";
 import { Note } from "./parts";
 import { type Fault, faultsInMessage, faultsOf, type Schema } from "./schema";
 
@@ -75,11 +75,21 @@ function ChangeDialog<Value>(props: ChangeProps<Value> & { onClose: () => void }
     setReview(reviewed ? { view } : undefined);
   }
 
+  // The reader can do nothing until the first read succeeds, so the dialog repeats it.
   useEffect(() => {
-    void attempt(async () => {
-      const first = await props.start();
-      await show(first, (first.after ?? first.before) as Value, !schema);
-    });
+    let isOpen = true;
+    const load = (failures: number) =>
+      attempt(async () => {
+        try {
+          const first = await props.start();
+          await show(first, (first.after ?? first.before) as Value, !schema);
+        } catch (failure) {
+          if (isTemporary(failure)) setTimeout(() => isOpen && void load(failures + 1), retryDelay(failures + 1));
+          throw failure;
+        }
+      });
+    void load(0);
+    return () => void (isOpen = false);
   }, []);
 
   // The first faulty field may be far down a long form.

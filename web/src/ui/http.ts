@@ -64,4 +64,7 @@ export async function send<T = unknown>(
 }
 
 export const get = <T>(url: string) => send<T>("GET", url);
+/** Returns whether the same request may succeed later: no answer came, or the server is busy or does not lead. */
+export const isTemporary = (failure: unknown) =>
+  !(failure instanceof Refusal) || [307, 408, 429].includes(failure.status) || failure.status >= 500;
 export const messageOf = (error: unknown) => (error instanceof Error ? error.message : String(error));
