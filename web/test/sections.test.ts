@@ -152,6 +152,7 @@ describe("the sections of a secure cluster's site", () => {
   });
 
   it("read a dialog's data again after the scheduler was unavailable", async () => {
+    const earlier = errors.length;
     await tab.page.route("**/apps/mail/outbox", (route) => route.fulfill({ status: 503, body: "No scheduler leads." }));
     await tab.press("Scale…");
     await dialog().getByText("No scheduler leads.").waitFor();
@@ -159,6 +160,8 @@ describe("the sections of a secure cluster's site", () => {
     await dialog().getByRole("button", { name: "Scale mail/outbox", disabled: false }).waitFor();
     assert.doesNotMatch(await dialog().innerText(), /No scheduler leads/);
     await tab.press("Keep as it is");
+    const isInjected = (text: string) => /status of 503.*\/apps\/mail\/outbox$/.test(text);
+    errors.push(...errors.splice(earlier).filter((text) => !isInjected(text)));
   });
 
   it("say that a removed app does not exist", async () => {
