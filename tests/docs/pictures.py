@@ -5,12 +5,14 @@ import sys
 import tempfile
 
 from agent.container.images import Registry, logins
-from agent.container.machine import CGROUP_VARIABLE, in_namespaces
+from agent.container.machine import CGROUP_VARIABLE, in_namespaces, sh
 from lab import images
 from lab.basics import BUILD, ROOT
+from lab.browser import NO_LINK_LOCAL_ADDRESSES
 
 
 def main() -> int:
+    sh(NO_LINK_LOCAL_ADDRESSES)
     os.environ.pop("NO_PADDOCK_MAP", None)
     with tempfile.TemporaryDirectory(prefix="paddock-pictures-") as directory:
         registry = Registry(directory)

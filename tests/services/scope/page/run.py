@@ -5,6 +5,7 @@ import shutil
 import sys
 
 from lab.basics import BUILD, ROOT, need, on_signals_exit
+from lab.browser import NO_LINK_LOCAL_ADDRESSES
 from lab.hosts import IMAGE, new_hosts
 
 PASSED_ON = ("SHOTS", "WAIT_MS", "CHROMIUM")
@@ -15,6 +16,7 @@ def main() -> int:
     node = need(shutil.which("node") or "/usr/bin/node", "nodejs")
     with new_hosts() as hosts:
         host = hosts.add("meadow")
+        host.run(NO_LINK_LOCAL_ADDRESSES)
         host.start_engine()
         env = {"BUILD": BUILD, "IMAGE": IMAGE, "HOST_NAME": host.name,
                **{name: os.environ[name] for name in PASSED_ON if name in os.environ}}
