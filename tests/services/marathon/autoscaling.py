@@ -21,8 +21,9 @@ while True:
 
 
 def send_requests(port: int, over: threading.Event) -> None:
-    while not over.wait(0.1):
-        web.status_of(f"http://127.0.0.1:{port}/")
+    """Waits for no answer, so that the load does not fall when the app gets little processor time."""
+    while not over.wait(0.25):
+        threading.Thread(target=web.status_of, args=(f"http://127.0.0.1:{port}/",), daemon=True).start()
 
 
 @scenario
