@@ -66,7 +66,7 @@ try {
   const site = (await cluster.daemon("gateway")).url;
   await tab.page.goto(`${site}/ui/#/map?layout=table`);
   await tab.page
-    .getByRole("row", { name: /shop\/api shop\/cache/ })
+    .getByRole("row", { name: /api in shop cache in shop/ })
     .first()
     .waitFor();
   await tab.says(/None is broken/);
