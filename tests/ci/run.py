@@ -161,6 +161,22 @@ def a_result_depends_on_the_scripts_that_its_step_opened() -> None:
 
 
 @scenario
+def saved_results_count_in_another_clone() -> None:
+    with repository() as r:
+        r.commit({"tests/one.py": "", "tests/two.py": "exit(1)", "tests/three.py": "",
+                  ".ci/steps": "".join(f"long alone {name} part - any code {PYTHON} tests/{name}.py\n"
+                                       for name in ("one", "two", "three"))})
+        r.shell(".ci/run long", 1, "FAILED: two")
+        r.shell("echo pass >tests/three.py; .ci/suites save", 1, "Commit your changes first")
+        r.commit({})
+        r.shell(".ci/suites save", says="has 2 results")
+        r.commit({})
+        r.shell("git clone -q . build/clone; cd build/clone; .ci/suites lacking; .ci/suites failed; .ci/suites save",
+                says=r"^two three\nFAILED at \w{8}, and unchanged since: two\n.* has 2 results")
+        r.shell("cd build/clone; echo pass >tests/one.py; .ci/suites lacking", says="^one two three\n")
+
+
+@scenario
 def the_files_of_one_long_step_leave_the_other_results() -> None:
     with repository() as r:
         r.commit({".ci/steps": "".join(f"{tier} alone {name} part 9 any code true\n" for tier, name in
