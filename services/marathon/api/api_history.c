@@ -72,15 +72,31 @@ static const struct deployment *present_release(const struct api_call *c)
 	return d;
 }
 
-/* Returns the version that the deployment gave to the app, pod or group; or 0 if it removed the app or pod.
- * A rollback has a version of its own, but it gives an app one of the app's earlier versions. */
-static int64_t version_after(const struct deployment *d, const char *id)
+/* Returns whether the group had an app, a pod or a job at that version. An app that only keeps volumes does not count. */
+static bool had_members(struct marathon *m, const char *group, int64_t version)
 {
+	json_auto_t *past = history_at(m, group, version);
+	const char *id;
+	json_t *own;
+
+	json_object_foreach (value_at(past, "services"), id, own) {
+		if (!spec_find(m, id, json_integer_value(own))->kept)
+			return true;
+	}
+	return value_count(json_object_get(value_at(past, "groups"), group), "release.jobs") > 0;
+}
+
+/* Returns the version that the deployment gave to the app, pod or group; or 0 if it left nothing to run.
+ * A rollback has a version of its own, but it gives an app one of the app's earlier versions. */
+static int64_t version_after(struct marathon *m, const struct deployment *d, const char *id)
+{
+	if (service_wanted(m, id) == NULL)
+		return had_members(m, id, d->version) ? d->version : 0;
 	for (const struct change *change = d->changes; change < d->changes + d->change_count;
 	     change++)
-		if (strcmp(change->id, id) == 0)
-			return change->to != NULL ? change->to->version : 0;
-	return d->version;
+		if (strcmp(change->id, id) == 0 && change->to != NULL && !change->to->kept)
+			return change->to->version;
+	return 0;
 }
 
 static void write_previous(struct api_call *c)
@@ -89,7 +105,7 @@ static void write_previous(struct api_call *c)
 
 	while (d != NULL && (d = next_older(c, d->version)) != NULL) {
 		if (d->state == DEPLOY_SUCCEEDED && !is_partial(d, c->id)) {
-			int64_t version = version_after(d, c->id);
+			int64_t version = version_after(c->m, d, c->id);
 
 			if (version != 0)
 				stamp_write(c->j, "previous", version);
