@@ -160,7 +160,10 @@ describe("the pages of projects", () => {
   });
 
   it("return to the first release with its jobs", async () => {
+    // The link moves up when the deployment ends, and a click at that moment would miss it.
+    await pane(/^Deployment of/).waitFor({ state: "detached" });
     await pane("Settings").getByRole("link", { name: SHOP }).click();
+    await tab.says(`${SHOP} is running.`);
     await pane("Releases").getByRole("button", { name: "Show earlier" }).click();
     await pane("Releases").getByRole("button", { name: "Return" }).last().click();
     await tab.press("Roll back the project");
