@@ -82,20 +82,17 @@ static void add_commands(const char *group, bool of_zkcli, struct pk_buf *out)
 
 		if (!in_group(c->name, group) || c->of_zkcli != of_zkcli)
 			continue;
-		char *first = pk_asprintf("%.*s.", (int)cli_sentence(about), about);
+		pk_text_auto_t *first = pk_asprintf("%.*s.", (int)cli_sentence(about), about);
 		pk_help_entry(out, leaf(c->name, group), ABOUT_INDENT, first);
-		free(first);
 	}
 }
 
 static void add_group(const struct cli_group *g, struct pk_buf *out)
 {
-	char *left = pk_asprintf("%s ...", g->name);
-	char *text = pk_asprintf("%s: see paddock help %s.", g->about, g->name);
+	pk_text_auto_t *left = pk_asprintf("%s ...", g->name);
+	pk_text_auto_t *text = pk_asprintf("%s: see paddock help %s.", g->about, g->name);
 
 	pk_help_entry(out, left, ABOUT_INDENT, text);
-	free(left);
-	free(text);
 }
 
 void cli_overview(const char *group, struct pk_buf *out)
@@ -179,16 +176,14 @@ static const struct cli_command *command_meant(const char *group, const char *wo
 	const struct cli_command *command = cli_command_named(group, word);
 
 	for (size_t i = 0; command == NULL && i < PK_COUNT(synonyms); i++) {
-		struct pk_strs verbs = pk_strs_split(synonyms[i].verbs, " ");
-		struct pk_strs ours = pk_strs_split(synonyms[i].ours, " ");
+		pk_strs_auto_t verbs = pk_strs_split(synonyms[i].verbs, " ");
+		pk_strs_auto_t ours = pk_strs_split(synonyms[i].ours, " ");
 		bool fits = pk_strs_has(&verbs, word) &&
 			    (synonyms[i].group != NULL ? strcmp(synonyms[i].group, group) == 0
 						       : *group != '\0');
 
 		for (size_t k = 0; fits && command == NULL && k < ours.count; k++)
 			command = cli_command_named(group, ours.items[k]);
-		pk_strs_release(&verbs);
-		pk_strs_release(&ours);
 	}
 	return command;
 }

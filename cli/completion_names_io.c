@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/tasks/members.h"
-#include "cli/tasks/task_io.h"
 
 #define TIMEOUT_MS 2000
 #define PLAIN      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/@"

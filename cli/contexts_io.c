@@ -2,6 +2,7 @@
  * paddock context: lists, switches and removes contexts.
  */
 #include "base/file.h"
+#include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/table.h"
 #include "trust/issue_io.h"
@@ -12,13 +13,12 @@
 static json_t *describe(const struct context *c, bool is_current)
 {
 	struct trust_cert_info authority = { 0 };
-	struct pk_buf pem = PK_BUF_INIT;
+	pk_buf_auto_t pem = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	json_t *gateways = json_array();
 
 	if (c->ca_file != NULL && pk_file_read(c->ca_file, CA_BYTES_MAX, &pem, &err) == 0)
 		pk_ignore(trust_cert_read(pk_buf_bytes(&pem), &authority, &err), "none is shown");
-	pk_buf_release(&pem);
 	for (size_t i = 0; i < c->gateways.count; i++)
 		json_array_append_new(gateways, json_sprintf("%s://%s", c->plain ? "http" : "https",
 							     c->gateways.items[i]));
@@ -34,9 +34,9 @@ static json_t *describe(const struct context *c, bool is_current)
 
 static json_t *describe_all(void)
 {
-	struct pk_strs names = context_names();
+	pk_strs_auto_t names = context_names();
 	struct pk_err err = PK_ERR_INIT;
-	char *current = context_current();
+	pk_text_auto_t *current = context_current();
 	json_t *all = json_array();
 	struct context c;
 
@@ -51,8 +51,6 @@ static json_t *describe_all(void)
 	if (context_load_directory(&c, CONTEXT_MACHINE_DIR, &err) == 0)
 		json_array_append_new(all, describe(&c, current == NULL));
 	context_release(&c);
-	pk_strs_release(&names);
-	free(current);
 	return all;
 }
 
@@ -77,11 +75,9 @@ static void print_table(const json_t *all)
 
 static bool exists(const char *name)
 {
-	struct pk_strs names = context_names();
-	bool found = pk_strs_has(&names, name);
+	pk_strs_auto_t names = context_names();
 
-	pk_strs_release(&names);
-	return found;
+	return pk_strs_has(&names, name);
 }
 
 int cmd_context(struct remote *r)

@@ -47,12 +47,11 @@ void doc_join(const json_t *array, struct pk_buf *out)
 
 json_t *doc_of_message(const void *message)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	message_to_json(message, &(struct pk_json){ .out = &text }, NULL);
-	json_t *doc = value_parse(pk_buf_bytes(&text), NULL);
-	pk_buf_release(&text);
-	return doc;
+
+	return value_parse(pk_buf_bytes(&text), NULL);
 }
 
 json_t *doc_program(const struct pk_strs *words, size_t first)
@@ -82,11 +81,10 @@ void doc_print_line(json_t *doc)
 void doc_note_faults(const json_t *refusal)
 {
 	DOC_EACH (fault, value_at(refusal, "details")) {
-		struct pk_buf errors = PK_BUF_INIT;
+		pk_buf_auto_t errors = PK_BUF_INIT;
 
 		doc_join(value_at(fault.at, "errors"), &errors);
 		cli_note("%s: %s", value_str(fault.at, "path"), pk_buf_str(&errors));
-		pk_buf_release(&errors);
 	}
 }
 

@@ -60,7 +60,7 @@ json_t *file_read_with(const char *path, json_t *(*parse)(struct pk_bytes, struc
 		       struct pk_err *err)
 {
 	FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	json_t *doc = NULL;
 
 	if (in == NULL) {
@@ -82,13 +82,12 @@ json_t *file_read_with(const char *path, json_t *(*parse)(struct pk_bytes, struc
 		pk_err_wrap(err, "%s", in == stdin ? "standard input" : path);
 	if (in != stdin)
 		pk_ignore(fclose(in), "only read from");
-	pk_buf_release(&text);
 	return doc;
 }
 
 int file_check_unmounted(const char *folder, struct pk_err *err)
 {
-	char *real = realpath(folder, NULL);
+	pk_text_auto_t *real = realpath(folder, NULL);
 	FILE *mounts = real != NULL ? setmntent("/proc/self/mounts", "re") : NULL;
 	const struct mntent *m;
 	int rc = 0;
@@ -100,6 +99,5 @@ int file_check_unmounted(const char *folder, struct pk_err *err)
 	}
 	if (mounts != NULL)
 		endmntent(mounts);
-	free(real);
 	return rc;
 }

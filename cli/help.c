@@ -45,10 +45,9 @@ static void add_if_unlisted(const char *name, struct pk_buf *names)
 	for (size_t i = 0; i < PK_COUNT(daily); i++)
 		is_listed |= strcmp(daily[i].name, name) == 0;
 	for (size_t i = 0; i < PK_COUNT(tasks); i++) {
-		struct pk_strs listed = pk_strs_split(tasks[i].names, ",");
+		pk_strs_auto_t listed = pk_strs_split(tasks[i].names, ",");
 
 		is_listed |= pk_strs_has(&listed, name);
-		pk_strs_release(&listed);
 	}
 	if (!is_listed)
 		pk_buf_printf(names, ", %s", name);
@@ -57,7 +56,7 @@ static void add_if_unlisted(const char *name, struct pk_buf *names)
 void help_first_screen(struct pk_buf *out)
 {
 	const size_t last = PK_COUNT(tasks) - 1;
-	struct pk_buf others = PK_BUF_INIT;
+	pk_buf_auto_t others = PK_BUF_INIT;
 
 	pk_buf_add_str(out, "usage: paddock COMMAND [options] [arguments]\n\nEvery day:\n");
 	for (size_t i = 0; i < PK_COUNT(daily); i++)
@@ -76,12 +75,11 @@ void help_first_screen(struct pk_buf *out)
 	}
 	pk_buf_add_str(out, "\npaddock help COMMAND has examples; paddock " HELP_ALL
 			    " describes every command.\n");
-	pk_buf_release(&others);
 }
 
 void help_examples(const struct cli_command *command, struct pk_buf *out)
 {
-	struct pk_buf lines = PK_BUF_INIT;
+	pk_buf_auto_t lines = PK_BUF_INIT;
 
 	for (size_t i = 0; i < PK_COUNT(examples); i++)
 		if (strcmp(examples[i].command, command->name) == 0)
@@ -92,13 +90,12 @@ void help_examples(const struct cli_command *command, struct pk_buf *out)
 		pk_buf_printf(&lines, "  paddock %s\n", command->name);
 	if (lines.len > 0)
 		pk_buf_printf(out, "Example:\n%s\n", pk_buf_str(&lines));
-	pk_buf_release(&lines);
 }
 
 void help_command(const struct cli_command *command, bool all, struct pk_buf *out)
 {
 	struct pk_opt rows[CLI_OPTS_MAX], own[CLI_OPTS_MAX];
-	struct pk_buf folded = PK_BUF_INIT;
+	pk_buf_auto_t folded = PK_BUF_INIT;
 	char name[CLI_NAME_BYTES];
 	struct pk_cmd cmd;
 	size_t count = 0;
@@ -122,5 +119,4 @@ void help_command(const struct cli_command *command, bool all, struct pk_buf *ou
 		pk_buf_add_str(out, "\n");
 		pk_help_wrap(out, 0, 0, pk_buf_str(&folded));
 	}
-	pk_buf_release(&folded);
 }

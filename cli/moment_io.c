@@ -10,12 +10,11 @@
 int moment_parse(const char *option, const char *text, int64_t *ms, struct pk_err *err)
 {
 	int64_t age_ms;
-	char *whole = pk_asprintf("%s%s", text,
-				  strlen(text) == strlen("2026-01-31") ? "T00:00:00Z" : "");
+	pk_text_auto_t *whole = pk_asprintf(
+		"%s%s", text, strlen(text) == strlen("2026-01-31") ? "T00:00:00Z" : "");
 
 	*ms = pk_duration_parse_ms(text, &age_ms) ? MAX(1, net_wall_ms() - age_ms)
 						  : stamp_parse(whole);
-	free(whole);
 	if (*ms > 0)
 		return 0;
 	return pk_err_set(err, PK_EINVAL,

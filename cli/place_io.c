@@ -53,7 +53,7 @@ int place_find(struct place *p, const char *server, const char *dir, struct pk_e
 
 int place_reach(struct place *p, struct net_loop *l, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (p->kind != PLACE_CLUSTER)
 		return 0;
@@ -66,7 +66,6 @@ int place_reach(struct place *p, struct net_loop *l, struct pk_err *err)
 	cluster_connect_string(&p->cluster, &text);
 	free(p->servers);
 	p->servers = pk_strdup(pk_buf_str(&text));
-	pk_buf_release(&text);
 	return 0;
 }
 

@@ -2,7 +2,6 @@
  * Which masters and which scheduler a command means: the second half of cli/remote_io.h.
  */
 #include "base/mem.h"
-#include "base/ports.h"
 #include "cli/gateway_io.h"
 #include "cli/local/daemons_io.h"
 #include "cli/local/local_io.h"
@@ -34,14 +33,13 @@ static const char *named_scheduler(const struct remote *r)
 
 static int peers_parse(struct remote *r, struct peers *p, const char *list, int port_default)
 {
-	struct pk_strs all = pk_strs_split(list, ",");
+	pk_strs_auto_t all = pk_strs_split(list, ",");
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < all.count && i < REMOTE_PEERS_MAX; i++) {
 		rc = peer_parse(&p->all[i], all.items[i], port_default, r->cli->set.tls, &r->err);
 		p->count = rc == 0 ? i + 1 : 0;
 	}
-	pk_strs_release(&all);
 	if (rc == 0 && p->count == 0)
 		rc = pk_err_set(&r->err, PK_EINVAL, "empty; write HOST:PORT");
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the %s's address", p->what);
@@ -99,7 +97,7 @@ struct peer remote_local_peer(const struct remote *r, uint16_t port)
 
 void remote_use_security(struct remote *r, const struct cluster *c)
 {
-	char *dir = pk_asprintf("%s/security/admin", c->dir);
+	pk_text_auto_t *dir = pk_asprintf("%s/security/admin", c->dir);
 	struct context admin;
 
 	if (!r->is_local_tls && context_load_directory(&admin, dir, &r->err) == 0) {
@@ -115,7 +113,6 @@ void remote_use_security(struct remote *r, const struct cluster *c)
 		r->is_local_tls = true;
 		context_release(&admin);
 	}
-	free(dir);
 }
 
 static void add_running(const struct remote *r, struct peers *p, const struct cluster *c,
@@ -225,7 +222,7 @@ int remote_master(struct remote *r, const struct request *q, json_t **answer)
 
 int remote_master_list(struct remote *r, const char *target, const char *key, json_t **list)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = remote_master(r, &(struct request){ .target = target }, &answer);
 
 	if (rc == 0 && value_at(answer, key) == NULL)
@@ -233,24 +230,21 @@ int remote_master_list(struct remote *r, const char *target, const char *key, js
 				r->masters.current.host, r->masters.current.port, target, key);
 	if (rc == 0)
 		*list = json_incref(value_at(answer, key));
-	json_decref(answer);
 	return rc;
 }
 
 int remote_master_call(struct remote *r, const char *type, json_t *fields, json_t **answer)
 {
-	json_t *call = remote_v1_call(type, fields);
-	int rc = remote_master(r, &(struct request){ .target = "/api/v1", .json = call }, answer);
+	json_auto_t *call = remote_v1_call(type, fields);
 
-	json_decref(call);
-	return rc;
+	return remote_master(r, &(struct request){ .target = "/api/v1", .json = call }, answer);
 }
 
 /* ---- the scheduler ---- */
 
 static int find_subscribed_scheduler(struct remote *r)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer);
 
 	DOC_EACH (f, value_at(answer, "get_frameworks.frameworks")) {
@@ -260,7 +254,6 @@ static int find_subscribed_scheduler(struct remote *r)
 			       USUAL_PORT_SCHEDULER, false, NULL) == 0)
 			r->schedulers.count = 1;
 	}
-	json_decref(answer);
 	if (rc == 0 && r->schedulers.count == 0)
 		return pk_err_set(&r->err, PK_ETIMEDOUT,
 				  "no scheduler of services is connected to the master: start it "

@@ -23,7 +23,7 @@ int peer_parse(struct peer *out, const char *text, int port_default, bool https,
 {
 	const char *slashes = strstr(text, "//");
 	const char *from = slashes != NULL ? slashes + 2 : text;
-	char *authority = pk_strndup(from, strcspn(from, "/?#"));
+	pk_text_auto_t *authority = pk_strndup(from, strcspn(from, "/?#"));
 	const char *at = strrchr(authority, '@');
 	struct peer p = { .https = https };
 
@@ -33,7 +33,6 @@ int peer_parse(struct peer *out, const char *text, int port_default, bool https,
 				     sizeof(p.host), &p.port, err);
 	if (rc == 0)
 		*out = p;
-	free(authority);
 	return rc;
 }
 
@@ -44,12 +43,11 @@ struct peer peer_local(uint16_t port)
 
 struct peer peer_below(const struct peer *gateway, const char *prefix, const char *name)
 {
-	struct pk_buf encoded = PK_BUF_INIT;
+	pk_buf_auto_t encoded = PK_BUF_INIT;
 	struct peer p = *gateway;
 
 	pk_percent_encode(name, "", &encoded);
 	snprintf(p.prefix, sizeof(p.prefix), "%s%s", prefix, pk_buf_str(&encoded));
-	pk_buf_release(&encoded);
 	return p;
 }
 
@@ -137,7 +135,7 @@ static void exchange_run(struct remote *r, const struct peer *p, const struct re
 	static const struct net_http_call_ops ops = { .on_done = on_done };
 	static const struct net_http_field form = { "Content-Type",
 						    "application/x-www-form-urlencoded" };
-	struct pk_buf body = PK_BUF_INIT;
+	pk_buf_auto_t body = PK_BUF_INIT;
 
 	/* After a prompt or long work, the loop's clock is behind, and the server may have closed the connection. */
 	net_loop_turn(r->loop, false);
@@ -163,13 +161,12 @@ static void exchange_run(struct remote *r, const struct peer *p, const struct re
 	api_client_call(&r->client, ask, q->media != NULL ? q->media : "application/json", &ops, x);
 	while (!x->done)
 		net_loop_turn(r->loop, true);
-	pk_buf_release(&body);
 }
 
 int remote_refused(struct remote *r, unsigned status, struct pk_bytes body)
 {
-	json_t *doc = json_loadb((const char *)body.data, body.len, 0, NULL);
-	struct pk_buf said = PK_BUF_INIT;
+	json_auto_t *doc = json_loadb((const char *)body.data, body.len, 0, NULL);
+	pk_buf_auto_t said = PK_BUF_INIT;
 	int code = status == 401 || status == 403 ? PK_EAUTH
 		   : status == 404                ? PK_ENOENT
 		   : status == 503                ? PK_ETIMEDOUT
@@ -196,8 +193,6 @@ int remote_refused(struct remote *r, unsigned status, struct pk_bytes body)
 			   : status == 404 ? "not found"
 					   : "refused",
 			   status);
-	pk_buf_release(&said);
-	json_decref(doc);
 	return code;
 }
 
@@ -242,11 +237,10 @@ int remote_ask(struct remote *r, const struct peer *p, const struct request *q, 
 
 const char *remote_encode(struct remote *r, const char *text)
 {
-	struct pk_buf encoded = PK_BUF_INIT;
+	pk_buf_auto_t encoded = PK_BUF_INIT;
 
 	pk_percent_encode(text, PK_PERCENT_UNRESERVED "/", &encoded);
 	pk_strs_add(&r->encoded, pk_bytes_str(pk_buf_str(&encoded)));
-	pk_buf_release(&encoded);
 	return r->encoded.items[r->encoded.count - 1];
 }
 
@@ -255,15 +249,14 @@ static int PK_PRINTF(6, 0)
 	send_formatted(struct remote *r, remote_server_f *server, const struct peer *p,
 		       struct request q, json_t **answer, const char *fmt, va_list ap)
 {
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 
 	PK_ASSERT(server != NULL || p != NULL);
 	pk_buf_vprintf(&target, fmt, ap);
 	pk_strs_release(&r->encoded);
 	q.target = pk_buf_str(&target);
-	int rc = server != NULL ? server(r, &q, answer) : remote_ask(r, p, &q, answer);
-	pk_buf_release(&target);
-	return rc;
+
+	return server != NULL ? server(r, &q, answer) : remote_ask(r, p, &q, answer);
 }
 
 int remote_send(struct remote *r, remote_server_f *server, struct request q, json_t **answer,
@@ -358,11 +351,10 @@ json_t *remote_v1_call(const char *type, json_t *fields)
 int remote_agent_call(struct remote *r, const struct peer *agent, const char *type, json_t *fields,
 		      json_t **answer)
 {
-	json_t *call = remote_v1_call(type, fields);
+	json_auto_t *call = remote_v1_call(type, fields);
 	int rc = remote_ask(r, agent, &(struct request){ .target = "/api/v1", .json = call },
 			    answer);
 
-	json_decref(call);
 	return rc == PK_ETIMEDOUT ? pk_err_wrap(&r->err, "the agent does not answer") : rc;
 }
 
@@ -370,12 +362,11 @@ int remote_agent_call(struct remote *r, const struct peer *agent, const char *ty
 
 void remote_login(struct remote *r, const char *user, const char *password)
 {
-	char *both = pk_asprintf("%s:%s", user, password);
+	pk_text_auto_t *both = pk_asprintf("%s:%s", user, password);
 
 	api_client_close(&r->client); /* it has the earlier login */
 	free(r->authorization);
 	r->authorization = pk_basic_authorization(pk_bytes_str(both));
-	free(both);
 }
 
 struct remote remote_on(const struct cli *c, struct net_loop *l)

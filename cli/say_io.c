@@ -18,7 +18,7 @@ static void print_clean(FILE *to, size_t bytes_max, const char *end, const char 
 	PK_PRINTF(4, 0);
 static void print_clean(FILE *to, size_t bytes_max, const char *end, const char *fmt, va_list ap)
 {
-	struct pk_buf text = PK_BUF_INIT, clean = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT, clean = PK_BUF_INIT;
 
 	pk_buf_vprintf(&text, fmt, ap);
 	pk_utf8_add_line(&clean, pk_utf8_cut(pk_buf_bytes(&text), bytes_max));
@@ -26,8 +26,6 @@ static void print_clean(FILE *to, size_t bytes_max, const char *end, const char 
 	fflush(stdout);
 	fprintf(to, "%s%s", pk_buf_str(&clean), end);
 	fflush(to);
-	pk_buf_release(&clean);
-	pk_buf_release(&text);
 }
 
 void cli_say(const char *fmt, ...)

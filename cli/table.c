@@ -18,11 +18,10 @@ struct table table_new(const char *headings)
 
 void table_text(struct table *t, const char *text)
 {
-	struct pk_buf clean = PK_BUF_INIT;
+	pk_buf_auto_t clean = PK_BUF_INIT;
 
 	pk_utf8_add_line(&clean, pk_bytes_str(*text != '\0' ? text : "-"));
 	pk_strs_add(&t->cells, pk_buf_bytes(&clean));
-	pk_buf_release(&clean);
 }
 
 void table_cell(struct table *t, const char *fmt, ...)
@@ -38,11 +37,10 @@ void table_cell(struct table *t, const char *fmt, ...)
 
 void table_members(struct table *t, const json_t *doc, const char *paths)
 {
-	struct pk_strs each = pk_strs_split(paths, " ");
+	pk_strs_auto_t each = pk_strs_split(paths, " ");
 
 	for (size_t i = 0; i < each.count; i++)
 		table_text(t, value_str(doc, each.items[i]));
-	pk_strs_release(&each);
 }
 
 static bool continues_character(char byte)
@@ -108,14 +106,13 @@ void table_render(struct table *t, struct pk_buf *out)
 void table_print(struct table *t, const char *if_empty)
 {
 	bool empty = t->cells.count == t->columns;
-	struct pk_buf out = PK_BUF_INIT;
+	pk_buf_auto_t out = PK_BUF_INIT;
 
 	table_render(t, &out);
 	if (empty)
 		puts(if_empty);
 	else
 		fputs(pk_buf_str(&out), stdout);
-	pk_buf_release(&out);
 }
 
 struct amount amount_size(double mebibytes)

@@ -10,7 +10,7 @@ int cli_tls(const struct cli *cli, struct net_tls **out, struct pk_err *err)
 				     .trust_file = cli->set.ca,
 				     .no_hostname_check = cli->set.insecure,
 				     .no_verify = cli->set.insecure };
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	int rc = 0;
 
 	*out = NULL;
@@ -26,6 +26,5 @@ int cli_tls(const struct cli *cli, struct net_tls **out, struct pk_err *err)
 		*out = net_tls_new(&opts, err);
 		rc = *out != NULL ? 0 : err->code;
 	}
-	pk_buf_release(&password);
 	return rc;
 }

@@ -32,7 +32,7 @@ json_t *adopt_new(const char *servers, const char *path, bool has_login)
 
 void adopt_remark(json_t *report, const char *list, const char *where, const char *fmt, ...)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	va_list args;
 
 	va_start(args, fmt);
@@ -43,7 +43,6 @@ void adopt_remark(json_t *report, const char *list, const char *where, const cha
 				      json_object());
 	if (place != NULL)
 		value_set_add(places, json_string_value(place));
-	pk_buf_release(&text);
 }
 
 size_t adopt_count(const json_t *servers, const char *program)
@@ -284,10 +283,9 @@ void adopt_add_flags(json_t *report, json_t *table, const json_t *daemon, const 
 			add_flag(table, address, name, text);
 			continue;
 		}
-		struct pk_strs isolators = pk_strs_split(text, ",");
+		pk_strs_auto_t isolators = pk_strs_split(text, ",");
 		for (size_t i = 0; i < isolators.count; i++)
 			add_flag(table, address, name, isolators.items[i]);
-		pk_strs_release(&isolators);
 	}
 	if (value_at(flags, "ip") == NULL && value_at(flags, "ip_discovery_command") == NULL)
 		adopt_remark(
@@ -307,7 +305,8 @@ static void add_idle_flag(json_t *report, const char *program, const char *name)
 void adopt_add_verdict(json_t *report, const char *program, const char *line, const json_t *where,
 		       const char *verdict)
 {
-	char *name = pk_strndup(line, strcspn(line, "=")), *source = pk_asprintf("%s: ", name);
+	pk_text_auto_t *name = pk_strndup(line, strcspn(line, "=")),
+		       *source = pk_asprintf("%s: ", name);
 	const char *error = after(verdict, PK_CHECK_ERROR);
 	const char *text = error != NULL ? error : after(verdict, PK_CHECK_WARNING);
 
@@ -318,8 +317,6 @@ void adopt_add_verdict(json_t *report, const char *program, const char *line, co
 	for (size_t i = 0; text != NULL && i < json_array_size(where); i++)
 		adopt_remark(report, error != NULL ? ADOPT_REFUSED : ADOPT_DIFFERENT,
 			     json_string_value(json_array_get(where, i)), "%s: %s", program, text);
-	free(source);
-	free(name);
 }
 
 /* ---- the whole snapshot ---- */
@@ -330,14 +327,13 @@ static void judge_idle_flags(json_t *report)
 	json_t *names, *member;
 
 	json_object_foreach (value_at(report, "idle_flags"), program, names) {
-		struct pk_buf list = PK_BUF_INIT;
+		pk_buf_auto_t list = PK_BUF_INIT;
 
 		json_object_foreach (names, name, member)
 			pk_buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", name);
 		adopt_remark(report, ADOPT_DIFFERENT, NULL,
 			     "%s accepts these flags, but they have no effect: %s.", program,
 			     pk_buf_str(&list));
-		pk_buf_release(&list);
 	}
 	json_object_del(report, "idle_flags");
 }

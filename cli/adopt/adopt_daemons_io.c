@@ -39,13 +39,12 @@ static const char *note_failure(struct asking *k, json_t *daemon, const struct s
 	const char *address = value_str(daemon, "address");
 
 	if (a->status == 0) {
-		char *failure = without_address(a->failure, address);
+		pk_text_auto_t *failure = without_address(a->failure, address);
 		bool is_cut = strstr(failure, "closed") != NULL || strstr(failure, "reset") != NULL;
 
 		adopt_remark(k->report, ADOPT_UNREAD, address, "The %s did not answer %s: %s.%s",
 			     k->who, a->target, failure,
 			     is_cut && !k->r->cli->set.tls ? " If it needs TLS, give --tls." : "");
-		free(failure);
 	} else if (a->status == 401 || a->status == 403) {
 		adopt_remark(k->report, ADOPT_UNREAD, address,
 			     "The %s refused %s (HTTP %u). Give a login that may read it with %s.",
@@ -82,10 +81,10 @@ static char *authorization_of(const char *login)
 static int judge_batch(struct asking *k, const char *program, struct pk_buf *batch,
 		       const struct pk_strs *lines)
 {
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	int rc = flag_check_ask(k->r->loop, program, pk_buf_bytes(batch), &output, &err);
-	struct pk_strs verdicts = pk_strs_split(rc == 0 ? pk_buf_str(&output) : NULL, "\n");
+	pk_strs_auto_t verdicts = pk_strs_split(rc == 0 ? pk_buf_str(&output) : NULL, "\n");
 	size_t index = lines->count;
 
 	for (size_t i = 0; i < verdicts.count; i++) {
@@ -101,8 +100,6 @@ static int judge_batch(struct asking *k, const char *program, struct pk_buf *bat
 	if (rc != 0)
 		adopt_remark(k->report, ADOPT_UNREAD, NULL,
 			     "The flags of the %ss were not checked: %s", k->who, err.text);
-	pk_strs_release(&verdicts);
-	pk_buf_release(&output);
 	pk_buf_clear(batch);
 	return rc;
 }
@@ -110,8 +107,8 @@ static int judge_batch(struct asking *k, const char *program, struct pk_buf *bat
 /* A line that thousands of agents share is judged once. */
 static void judge_flags(struct asking *k, const char *program)
 {
-	struct pk_strs lines = PK_STRS_INIT;
-	struct pk_buf batch = PK_BUF_INIT;
+	pk_strs_auto_t lines = PK_STRS_INIT;
+	pk_buf_auto_t batch = PK_BUF_INIT;
 	const char *line;
 	json_t *where;
 
@@ -123,8 +120,6 @@ static void judge_flags(struct asking *k, const char *program)
 		    judge_batch(k, program, &batch, &lines) != 0)
 			break;
 	}
-	pk_buf_release(&batch);
-	pk_strs_release(&lines);
 }
 
 /* ---- masters ---- */
@@ -261,7 +256,7 @@ int adopt_read_agents(struct remote *r, json_t *report)
 {
 	json_auto_t *flags = json_object();
 	struct asking k = { r, report, "agent", "--agent-login", flags, NULL };
-	char *authorization = authorization_of(r->cli->set.agent_login);
+	pk_text_auto_t *authorization = authorization_of(r->cli->set.agent_login);
 	int rc = sweep_run(r, &(struct sweep){ .what = "agents",
 					       .daemons = value_at(report, "agents"),
 					       .target = "/version",
@@ -272,7 +267,6 @@ int adopt_read_agents(struct remote *r, json_t *report)
 					       .take = take_agent,
 					       .owner = &k });
 
-	free(authorization);
 	if (rc == 0)
 		judge_flags(&k, "paddock-agent");
 	return rc;
@@ -319,7 +313,7 @@ static const char *take_import(void *owner, json_t *scheduler, const struct swee
 int adopt_read_imports(struct remote *r, json_t *report)
 {
 	/* Any client of ZooKeeper can enter an address as a scheduler's, so the masters' login stays away from it. */
-	char *authorization = authorization_of(r->cli->set.scheduler_login);
+	pk_text_auto_t *authorization = authorization_of(r->cli->set.scheduler_login);
 	int rc = 0;
 
 	DOC_EACH (scheduler, value_at(report, "new_schedulers")) {
@@ -344,6 +338,5 @@ int adopt_read_imports(struct remote *r, json_t *report)
 		if (rc == 0)
 			rc = sweep_run(r, &sweep);
 	}
-	free(authorization);
 	return rc;
 }

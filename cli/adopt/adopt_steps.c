@@ -12,12 +12,11 @@
 static json_t *format(const char *fmt, va_list args) PK_PRINTF(1, 0);
 static json_t *format(const char *fmt, va_list args)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	pk_buf_vprintf(&text, fmt, args);
-	json_t *string = value_string(pk_buf_str(&text));
-	pk_buf_release(&text);
-	return string;
+
+	return value_string(pk_buf_str(&text));
 }
 
 static void set_state(json_t *step, const char *state, const char *fmt, ...) PK_PRINTF(3, 4);
@@ -69,33 +68,29 @@ static void add_new_url(struct pk_buf *line, const json_t *report, const char *b
 {
 	const char *hosts = value_text(report, "new_store.hosts");
 	const char *login = value_flag(report, "zk.has_login") ? "USER:PASSWORD@" : "";
-	char *word = pk_asprintf("%szk://%s%s%s", before, login,
-				 hosts != NULL ? hosts : "NEW_STORE", path);
+	pk_text_auto_t *word = pk_asprintf("%szk://%s%s%s", before, login,
+					   hosts != NULL ? hosts : "NEW_STORE", path);
 
 	add_word(line, word);
-	free(word);
 }
 
 /* Adds the command that gives one of Paddock's units a zk:// URL, and leaves the old program's files alone. */
 static void add_url_setting(json_t *step, const json_t *report, const char *unit,
 			    const char *variable, const char *path)
 {
-	struct pk_buf word = PK_BUF_INIT;
+	pk_buf_auto_t word = PK_BUF_INIT;
 
 	add_new_url(&word, report, variable, path);
 	add_command(step, "echo%s >> /etc/default/%s", pk_buf_str(&word), unit);
-	pk_buf_release(&word);
 }
 
 static void add_setting(json_t *step, const char *unit, const char *variable, const char *value)
 {
-	struct pk_buf word = PK_BUF_INIT;
-	char *assignment = pk_asprintf("%s=%s", variable, value);
+	pk_buf_auto_t word = PK_BUF_INIT;
+	pk_text_auto_t *assignment = pk_asprintf("%s=%s", variable, value);
 
 	add_word(&word, assignment);
 	add_command(step, "echo%s >> /etc/default/%s", pk_buf_str(&word), unit);
-	pk_buf_release(&word);
-	free(assignment);
 }
 
 /* ---- 1 and 5: the store ---- */
@@ -114,7 +109,7 @@ static bool is_on_paddock(const json_t *report)
 static void plan_store(json_t *step, const json_t *report)
 {
 	const char *hosts = value_text(report, "new_store.hosts");
-	struct pk_buf sides = PK_BUF_INIT;
+	pk_buf_auto_t sides = PK_BUF_INIT;
 
 	if (is_stage(report, "following")) {
 		set_state(step, "done", "Paddock's store follows ZooKeeper.");
@@ -150,16 +145,13 @@ static void plan_store(json_t *step, const json_t *report)
 				 "address of the machine that will run zk-migrate. "
 				 "NEW_STORE below stands for its addresses; give them to this "
 				 "command with --target-zk.");
-	char *source = pk_asprintf("--source-zk=%s", value_str(report, "zk.servers"));
-	char *target = pk_asprintf("--target-zk=%s", hosts != NULL ? hosts : "NEW_STORE");
+	pk_text_auto_t *source = pk_asprintf("--source-zk=%s", value_str(report, "zk.servers"));
+	pk_text_auto_t *target = pk_asprintf("--target-zk=%s", hosts != NULL ? hosts : "NEW_STORE");
 	add_word(&sides, source);
 	add_word(&sides, target);
 	add_action(step, "Let it copy ZooKeeper's tree and follow every change:");
 	add_command(step, "zk-migrate plan%s", pk_buf_str(&sides));
 	add_command(step, "zk-migrate start%s", pk_buf_str(&sides));
-	free(source);
-	free(target);
-	pk_buf_release(&sides);
 }
 
 static void plan_hand_over(json_t *step, const json_t *report)
@@ -184,10 +176,9 @@ static void plan_hand_over(json_t *step, const json_t *report)
 	add_command(step, "systemctl disable --now zookeeper");
 	add_action(step, "End the migration, and check the result:");
 	add_command(step, "zk-migrate sync stop");
-	struct pk_buf url = PK_BUF_INIT;
+	pk_buf_auto_t url = PK_BUF_INIT;
 	add_new_url(&url, report, "--zk=", value_str(report, "zk.path"));
 	add_command(step, "paddock adopt%s", pk_buf_str(&url));
-	pk_buf_release(&url);
 }
 
 /* ---- 2: the masters ---- */
@@ -226,7 +217,7 @@ static void plan_masters(json_t *step, const json_t *report)
 	const json_t *masters = value_at(report, "masters"), *spare = NULL;
 	size_t count = json_array_size(masters), ours = adopt_count(masters, ADOPT_PADDOCK);
 	bool mesos_leads = value_is(json_array_get(masters, 0), "program", "mesos");
-	struct pk_buf order = PK_BUF_INIT;
+	pk_buf_auto_t order = PK_BUF_INIT;
 
 	set_state(step,
 		  count == 0 || adopt_count(masters, NULL) > 0 ? "unknown"
@@ -256,7 +247,6 @@ static void plan_masters(json_t *step, const json_t *report)
 	}
 	add_action(step, "Replace the remaining Mesos masters. On %s:", pk_buf_str(&order));
 	add_master_start(step, report, true);
-	pk_buf_release(&order);
 }
 
 /* ---- 3: the schedulers ---- */
@@ -295,7 +285,7 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 static void add_import(json_t *step, const json_t *old)
 {
 	const char *kind = value_str(old, "kind");
-	struct pk_buf url = PK_BUF_INIT;
+	pk_buf_auto_t url = PK_BUF_INIT;
 
 	add_word(&url, value_str(old, "url"));
 	if (value_int(old, "candidates") > 0) {
@@ -312,7 +302,6 @@ static void add_import(json_t *step, const json_t *old)
 		   value_str(old, "path"));
 	add_command(step, "paddock import %s%s --marathon=ADDRESS:%s", kind, pk_buf_str(&url),
 		    SCHEDULER_PORT);
-	pk_buf_release(&url);
 }
 
 static void plan_schedulers(json_t *step, const json_t *report)
@@ -369,14 +358,14 @@ static void plan_agents(json_t *step, const json_t *report)
 		set_state(step, "unknown", "No master has listed the agents.");
 		return;
 	}
-	char *rest = silent > 0 ? pk_asprintf(", and %zu did not answer", silent) : pk_strdup("");
+	pk_text_auto_t *rest = silent > 0 ? pk_asprintf(", and %zu did not answer", silent)
+					  : pk_strdup("");
 	set_state(step,
 		  ours == count  ? "done"
 		  : next == NULL ? "unknown"
 		  : ours > 0     ? "begun"
 				 : "open",
 		  "Paddock runs %zu of %zu agent%s%s.", ours, count, plural(count), rest);
-	free(rest);
 	if (next == NULL)
 		return;
 	add_action(step, "Replace one Mesos agent after the other, beginning with %s. On each:",

@@ -62,8 +62,8 @@ static json_t *describe(json_t *report, const struct server_health *s)
 {
 	const char *ours = strstr(s->version, OUR_VERSION);
 	char address[HEALTH_ADDRESS_BYTES];
-	char *version = ours != NULL ? pk_strdup(ours + strlen(OUR_VERSION))
-				     : pk_strndup(s->version, strcspn(s->version, "-"));
+	pk_text_auto_t *version = ours != NULL ? pk_strdup(ours + strlen(OUR_VERSION))
+					       : pk_strndup(s->version, strcspn(s->version, "-"));
 	json_t *server = json_pack("{so}", "address", value_string(health_address(s, address)));
 
 	if (*s->version != '\0') {
@@ -76,7 +76,6 @@ static json_t *describe(json_t *report, const struct server_health *s)
 		adopt_remark(report, ADOPT_UNREAD, address, "The server did not answer `srvr`: %s",
 			     s->error);
 	}
-	free(version);
 	return server;
 }
 
@@ -136,7 +135,7 @@ int adopt_read_stores(struct remote *r, json_t *report)
 	struct health *h = pk_alloc(sizeof(*h));
 	struct cli options = *r->cli;
 	struct net_tls *tls;
-	char *new_hosts = NULL;
+	pk_text_auto_t *new_hosts = NULL;
 
 	options.set.tls = options.set.zk_tls;
 	int rc = cli_tls(&options, &tls, &r->err);
@@ -148,7 +147,6 @@ int adopt_read_stores(struct remote *r, json_t *report)
 	} else if (rc == 0 && (new_hosts = find_new_hosts(r, report)) != NULL) {
 		rc = read_new_store(r, tls, new_hosts, report);
 	}
-	free(new_hosts);
 	net_tls_free(tls);
 	health_release(h);
 	free(h);

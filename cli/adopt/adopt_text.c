@@ -17,7 +17,7 @@ struct page {
 static void add_line(struct page *p, int indent, const char *fmt, ...) PK_PRINTF(3, 4);
 static void add_line(struct page *p, int indent, const char *fmt, ...)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	va_list args;
 
 	va_start(args, fmt);
@@ -26,7 +26,6 @@ static void add_line(struct page *p, int indent, const char *fmt, ...)
 	pk_buf_printf(p->out, "%*s", indent, "");
 	pk_utf8_add_line(p->out, pk_buf_bytes(&text));
 	pk_buf_add_u8(p->out, '\n');
-	pk_buf_release(&text);
 }
 
 static void add_heading(struct page *p, const char *title)
@@ -51,7 +50,7 @@ typedef void row_f(struct table *t, const json_t *item);
 
 static void add_table(struct page *p, const json_t *list, const char *headings, row_f *row)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	size_t count = json_array_size(list);
 
 	if (count == 0) {
@@ -62,17 +61,15 @@ static void add_table(struct page *p, const json_t *list, const char *headings, 
 	for (size_t i = 0; i < shown(p, count); i++)
 		row(&t, json_array_get(list, i));
 	table_render(&t, &text);
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\n");
 	for (size_t i = 0; i < lines.count; i++)
 		add_line(p, 2, "%s", lines.items[i]);
 	add_omitted(p, count);
-	pk_strs_release(&lines);
-	pk_buf_release(&text);
 }
 
 static void add_texts(struct table *t, const json_t *item, const char *members)
 {
-	struct pk_strs names = pk_strs_split(members, " ");
+	pk_strs_auto_t names = pk_strs_split(members, " ");
 
 	for (size_t i = 0; i < names.count; i++) {
 		const json_t *value = value_at(item, names.items[i]);
@@ -82,7 +79,6 @@ static void add_texts(struct table *t, const json_t *item, const char *members)
 		else
 			table_text(t, value_str(item, names.items[i]));
 	}
-	pk_strs_release(&names);
 }
 
 /* Appends "apps 2, pods 1" for an object of numbers. */
@@ -142,7 +138,7 @@ static void add_inventory(struct page *p)
 {
 	static const char store_headings[] = "server program version mode znodes";
 	const json_t *agents = value_at(p->report, "agents");
-	struct pk_buf tasks = PK_BUF_INIT;
+	pk_buf_auto_t tasks = PK_BUF_INIT;
 
 	add_heading(p, "Store");
 	add_table(p, value_at(p->report, "store"), store_headings, store_row);
@@ -171,7 +167,6 @@ static void add_inventory(struct page *p)
 		 tasks.len > 0                          ? pk_buf_str(&tasks)
 		 : value_at(p->report, "tasks") != NULL ? "none"
 							: "not read");
-	pk_buf_release(&tasks);
 	add_heading(p, "Persistent volumes");
 	add_table(p, value_at(p->report, "volumes"), "id role hostname size", volume_row);
 }
@@ -181,7 +176,7 @@ static void add_inventory(struct page *p)
 static void add_places(struct page *p, const json_t *where)
 {
 	size_t count = json_array_size(where), named = p->all ? count : MIN(count, PLACES_MAX);
-	struct pk_buf list = PK_BUF_INIT;
+	pk_buf_auto_t list = PK_BUF_INIT;
 
 	for (size_t i = 0; i < named; i++)
 		pk_buf_printf(&list, "%s%s", i > 0 ? ", " : "",
@@ -190,7 +185,6 @@ static void add_places(struct page *p, const json_t *where)
 		pk_buf_printf(&list, " and %zu more", count - named);
 	if (count > 0)
 		add_line(p, 4, "(%s)", pk_buf_str(&list));
-	pk_buf_release(&list);
 }
 
 static void add_remarks(struct page *p, const char *name, const char *title)

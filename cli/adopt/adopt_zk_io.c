@@ -18,7 +18,7 @@ static int compare_names(const void *a, const void *b)
 /* Adds the sorted names of a node's children to *names. */
 static int32_t list(struct zks *z, const char *path, struct pk_strs *names)
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
 	struct pk_bytes name;
 
 	zkc_children(zks_client(z), pk_bytes_str(path), ZKC_NO_WATCH, zks_answer_take, &a);
@@ -28,7 +28,6 @@ static int32_t list(struct zks *z, const char *path, struct pk_strs *names)
 		pk_strs_add(names, name);
 	if (names->count > 0)
 		qsort(names->items, names->count, sizeof(*names->items), compare_names);
-	zks_answer_release(&a);
 	return err;
 }
 
@@ -40,24 +39,21 @@ static char *below(const char *folder, const char *name)
 /* Appends the content of each candidate's node to the array `texts`, the leader's first. */
 static int32_t read_candidates(struct zks *z, const char *folder, const char *label, json_t *texts)
 {
-	struct pk_strs names = PK_STRS_INIT;
+	pk_strs_auto_t names = PK_STRS_INIT;
 	int32_t err = list(z, folder, &names);
 
 	for (size_t i = 0; err == ZK_OK && i < names.count; i++) {
-		struct zks_answer a = ZKS_ANSWER_INIT;
+		zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 		if (strncmp(names.items[i], label, strlen(label)) != 0)
 			continue;
-		char *path = below(folder, names.items[i]);
+		pk_text_auto_t *path = below(folder, names.items[i]);
 		zkc_get(zks_client(z), pk_bytes_str(path), ZKC_NO_WATCH, zks_answer_take, &a);
 		if (zks_wait(z, &a) == ZK_OK)
 			json_array_append_new(texts, value_string(pk_buf_str(&a.data)));
 		else if (a.err != ZK_ENONODE) /* else the candidate has just left */
 			err = a.err;
-		zks_answer_release(&a);
-		free(path);
 	}
-	pk_strs_release(&names);
 	return err;
 }
 
@@ -154,8 +150,8 @@ static void add_old_state(struct search *s, const char *path, enum legacy_kind k
 	json_auto_t *framework = import_describe_framework(
 		value_at(s->lists->agents, "slaves"), s->lists->frameworks, id != NULL ? id : "");
 	json_auto_t *document = legacy_read(l, framework);
-	char *url = pk_asprintf("zk://%s%s%s", s->has_login ? "USER:PASSWORD@" : "",
-				s->session.cli.set.server, path);
+	pk_text_auto_t *url = pk_asprintf("zk://%s%s%s", s->has_login ? "USER:PASSWORD@" : "",
+					  s->session.cli.set.server, path);
 
 	/* A state that the search has found may also be named with --scheduler. */
 	if (id == NULL || doc_find(value_at(s->report, "schedulers"), "framework_id",
@@ -169,19 +165,17 @@ static void add_old_state(struct search *s, const char *path, enum legacy_kind k
 				  count_state(document, kind), "candidates",
 				  (json_int_t)json_array_size(candidates), "problems",
 				  value_at(document, "problems")));
-	free(url);
 }
 
 static int32_t read_old_state(struct search *s, const char *path, enum legacy_kind kind)
 {
 	json_auto_t *candidates = json_array();
 	struct legacy *l = legacy_new(kind);
-	char *failed = NULL;
+	pk_text_auto_t *failed = NULL;
 	int32_t err = import_read_znodes(s->session.zks, path, l, candidates, &failed);
 
 	if (err == ZK_OK)
 		add_old_state(s, path, kind, l, candidates);
-	free(failed);
 	legacy_free(l);
 	return err;
 }
@@ -207,7 +201,7 @@ static bool recognise(const char *path, const struct pk_strs *names, enum legacy
 static int32_t read_new_scheduler(struct search *s, const char *path, const char *name, bool *found)
 {
 	json_auto_t *addresses = json_array();
-	char *folder = leadership_election_path(path, name);
+	pk_text_auto_t *folder = leadership_election_path(path, name);
 	int32_t err = read_candidates(s->session.zks, folder, LEADERSHIP_LABEL, addresses);
 	json_t *leader = json_array_get(addresses, 0);
 
@@ -215,7 +209,6 @@ static int32_t read_new_scheduler(struct search *s, const char *path, const char
 	if (leader != NULL)
 		json_array_append_new(value_at(s->report, "new_schedulers"),
 				      json_pack("{ss sO}", "kind", name, "address", leader));
-	free(folder);
 	return err == ZK_ENONODE ? ZK_OK : err;
 }
 
@@ -223,8 +216,8 @@ static int32_t read_new_scheduler(struct search *s, const char *path, const char
 static int32_t examine(struct search *s, const char *path, struct pk_strs *names, bool *found)
 {
 	static const char *const elections[] = { "services", "jobs" };
-	struct pk_strs state = PK_STRS_INIT;
-	char *state_path = below(path, "state");
+	pk_strs_auto_t state = PK_STRS_INIT;
+	pk_text_auto_t *state_path = below(path, "state");
 	enum legacy_kind kind;
 	int32_t err = list(s->session.zks, path, names);
 
@@ -237,8 +230,6 @@ static int32_t examine(struct search *s, const char *path, struct pk_strs *names
 		*found = true;
 		err = read_old_state(s, path, kind);
 	}
-	pk_strs_release(&state);
-	free(state_path);
 	return err;
 }
 
@@ -255,33 +246,30 @@ static bool is_worth_searching(const struct search *s, const char *path)
 /* The search is breadth-first, so that the limit cuts off the least likely places. */
 static void search_tree(struct search *s)
 {
-	struct pk_strs queue = PK_STRS_INIT;
+	pk_strs_auto_t queue = PK_STRS_INIT;
 	bool goes_on = true;
 	size_t at = 0;
 
 	pk_strs_add(&queue, pk_bytes_str("/"));
 	for (; goes_on && at < queue.count && at < SEARCH_FOLDERS_MAX; at++) {
-		struct pk_strs names = PK_STRS_INIT;
+		pk_strs_auto_t names = PK_STRS_INIT;
 		const char *path = queue.items[at];
 		bool found = false;
 
 		goes_on = note_failure(s, path, examine(s, path, &names, &found));
 		bool descends = at == 0 || (!found && names.count <= SEARCH_WIDTH_MAX);
 		for (size_t i = 0; descends && i < names.count; i++) {
-			char *child = below(path, names.items[i]);
+			pk_text_auto_t *child = below(path, names.items[i]);
 
 			if (is_worth_searching(s, child))
 				pk_strs_add(&queue, pk_bytes_str(child));
-			free(child);
 		}
-		pk_strs_release(&names);
 	}
 	if (goes_on && at < queue.count)
 		adopt_remark(s->report, ADOPT_DIFFERENT, NULL,
 			     "The search for schedulers ended after %d znodes. Name any that are "
 			     "missing above with --scheduler.",
 			     SEARCH_FOLDERS_MAX);
-	pk_strs_release(&queue);
 }
 
 /*
@@ -291,16 +279,14 @@ static void search_tree(struct search *s)
 static bool choose_new_path(struct search *s, json_t *to, const char *old_path)
 {
 	for (int number = 1; number <= NEW_PATHS_MAX; number++) {
-		struct pk_strs names = PK_STRS_INIT;
-		char *path = number == 1 ? pk_asprintf("%s-paddock", old_path)
-					 : pk_asprintf("%s-paddock-%d", old_path, number);
+		pk_strs_auto_t names = PK_STRS_INIT;
+		pk_text_auto_t *path = number == 1 ? pk_asprintf("%s-paddock", old_path)
+						   : pk_asprintf("%s-paddock-%d", old_path, number);
 		int32_t err = list(s->session.zks, path, &names);
 		bool is_free = err == ZK_ENONODE || (err == ZK_OK && names.count == 0);
 
 		if (is_free)
 			json_object_set_new(to, "new_path", value_string(path));
-		pk_strs_release(&names);
-		free(path);
 		if (is_free || (err != ZK_OK && err != ZK_ENOAUTH))
 			return is_free;
 	}
@@ -320,7 +306,7 @@ static void search_and_choose_paths(struct search *s)
 
 static void examine_named(struct search *s)
 {
-	struct pk_strs names = PK_STRS_INIT;
+	pk_strs_auto_t names = PK_STRS_INIT;
 	bool found = false;
 	int32_t err = examine(s, s->session.path, &names, &found);
 
@@ -329,7 +315,6 @@ static void examine_named(struct search *s)
 		adopt_remark(s->report, ADOPT_UNREAD, s->session.path,
 			     "This path of --scheduler holds no state of Marathon, Metronome or "
 			     "Chronos.");
-	pk_strs_release(&names);
 }
 
 static void visit(struct remote *r, struct search s, const char *url,

@@ -42,13 +42,12 @@ static int ask_jobs(struct remote *r, const struct request *q, json_t **answer)
 static int ask(struct remote *r, enum scheduler which, const char *rest, const json_t *body,
 	       json_t **answer)
 {
-	char *target = pk_asprintf("%s%s", import_paths[which], rest);
+	pk_text_auto_t *target = pk_asprintf("%s%s", import_paths[which], rest);
 	struct request q = { .target = target,
 			     .json = body,
 			     .timeout_ms = body != NULL ? IMPORT_WAIT_MS : 0 };
 	int rc = which == OF_JOBS ? ask_jobs(r, &q, answer) : remote_scheduler(r, &q, answer);
 
-	free(target);
 	if (r->status == 404)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "the scheduler that answered cannot import: name Paddock's with "
@@ -68,7 +67,7 @@ static void print_sentences(const char *heading, const json_t *list)
 
 static void print_report(const json_t *document, const json_t *answer)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 	const char *what;
 	json_t *count;
 
@@ -81,7 +80,6 @@ static void print_report(const json_t *document, const json_t *answer)
 		cli_say("Storage version: %s", value_str(document, "storageVersion"));
 	if (line.len > 0)
 		cli_say("Found: %s", pk_buf_str(&line));
-	pk_buf_release(&line);
 	print_sentences("Notes:", value_at(answer, "notes"));
 	print_sentences("Problems:", value_at(answer, "problems"));
 	if (value_is(answer, "outcome", "refused"))
@@ -159,7 +157,7 @@ static int send_in_steps(struct remote *r, const json_t *document, json_t **answ
 		     answer);
 
 	while (rc == 0 && r->status == 202) {
-		struct pk_buf query = PK_BUF_INIT;
+		pk_buf_auto_t query = PK_BUF_INIT;
 
 		cli_progress("Checked %lld of %lld", (long long)value_int(*answer, "checked"),
 			     (long long)value_int(*answer, "items"));
@@ -168,7 +166,6 @@ static int send_in_steps(struct remote *r, const json_t *document, json_t **answ
 		json_decref(*answer);
 		*answer = NULL;
 		rc = ask(r, OF_SERVICES, pk_buf_str(&query), empty, answer);
-		pk_buf_release(&query);
 	}
 	cli_progress_end();
 	return rc;

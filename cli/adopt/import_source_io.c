@@ -1,6 +1,5 @@
 #include "cli/adopt/import_source_io.h"
 
-#include "base/encode.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/tasks/task_io.h"
@@ -39,10 +38,9 @@ int source_session_open(struct remote *r, const char *text, struct source_sessio
 	s->cli.set.session_ms = SESSION_MS;
 	use_access_options(&s->cli.set, &r->cli->set);
 	if (url.auth != NULL) {
-		char *login = pk_asprintf("digest:%s", url.auth);
+		pk_text_auto_t *login = pk_asprintf("digest:%s", url.auth);
 
 		pk_strs_add(&s->cli.set.auth, pk_bytes_str(login));
-		free(login);
 	}
 	election_url_release(&url);
 	return zks_open(&s->zks, &s->cli);
@@ -108,13 +106,13 @@ static void note_candidates(const struct walk *w, json_t *problems)
 		int64_t owner = w->nodes[k].stat.ephemeral_owner;
 
 		if (owner != 0 && owner != CONTAINER_OWNER) {
-			char *text = pk_asprintf("%s: an old scheduler is running: stop it and all "
-						 "its standbys, and wait "
-						 "until their sessions have ended",
-						 w->nodes[k].path);
+			pk_text_auto_t *text = pk_asprintf(
+				"%s: an old scheduler is running: stop it and all "
+				"its standbys, and wait "
+				"until their sessions have ended",
+				w->nodes[k].path);
 
 			json_array_append_new(problems, value_string(text));
-			free(text);
 		}
 	}
 }
@@ -138,14 +136,13 @@ static int32_t read_folder(struct zks *z, const char *path, struct legacy *l, js
 int32_t import_read_znodes(struct zks *z, const char *path, struct legacy *l, json_t *problems,
 			   char **failed)
 {
-	struct zks_answer synced = ZKS_ANSWER_INIT;
+	zks_answer_auto_t synced = ZKS_ANSWER_INIT;
 	struct walk top = { 0 };
 
 	/* The server that we reached may be behind the old scheduler's last writes. */
 	zkc_sync(zks_client(z), pk_bytes_str(path), zks_answer_take, &synced);
 	int32_t err = zks_wait(z, &synced);
 	zkc_forget(zks_client(z), &synced);
-	zks_answer_release(&synced);
 	if (err == ZK_OK)
 		err = zks_walk(z, path, 1, &top);
 	if (err == ZK_OK && top.count > 0)
@@ -162,12 +159,10 @@ int32_t import_read_znodes(struct zks *z, const char *path, struct legacy *l, js
 static int read_ensemble(struct remote *r, const struct source_session *s, struct legacy *l,
 			 json_t *problems)
 {
-	char *failed = NULL;
+	pk_text_auto_t *failed = NULL;
 	int32_t err = import_read_znodes(s->zks, s->path, l, problems, &failed);
-	int rc = err == ZK_OK ? 0 : refused(r, s->zks, failed, err);
 
-	free(failed);
-	return rc;
+	return err == ZK_OK ? 0 : refused(r, s->zks, failed, err);
 }
 
 int import_read_source(struct remote *r, const char *source, struct legacy *l, json_t *problems)
@@ -191,11 +186,10 @@ int import_read_source(struct remote *r, const char *source, struct legacy *l, j
 		return pk_err_set(
 			&r->err, PK_EINVAL,
 			"the source must be zk://HOST:PORT/PATH or a file: download it first");
-	struct pk_buf file = PK_BUF_INIT;
+	pk_buf_auto_t file = PK_BUF_INIT;
 	int rc = pk_file_read(source, LEGACY_BYTES_MAX, &file, &r->err);
 	if (rc == 0)
 		legacy_add_file(l, pk_buf_bytes(&file));
-	pk_buf_release(&file);
 	return rc;
 }
 

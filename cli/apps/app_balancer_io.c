@@ -35,12 +35,10 @@ static json_t *ask_balancer(struct remote *r, const json_t *definition)
 static bool is_about(const json_t *problem, const json_t *definition)
 {
 	const char *id = value_str(definition, "id"), *sentence = json_string_value(problem);
-	char *part = pk_asprintf("/%s port ", id + (*id == '/'));
-	bool is = sentence != NULL &&
-		  pk_bytes_starts(pk_bytes_str(strchrnul(sentence, '/')), pk_bytes_str(part));
+	pk_text_auto_t *part = pk_asprintf("/%s port ", id + (*id == '/'));
 
-	free(part);
-	return is;
+	return sentence != NULL &&
+	       pk_bytes_starts(pk_bytes_str(strchrnul(sentence, '/')), pk_bytes_str(part));
 }
 
 void app_note_balancer_problems(struct remote *r, const json_t *definition)

@@ -152,7 +152,7 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
 		rc = remote_scheduler(r, &request, &answer);
 		free(forced);
 	}
-	char *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
+	pk_text_auto_t *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
 	doc_note_faults(answer);
 	app_note_kept(answer);
 	if (rc != 0 && value_count(answer, "deployments") > 0)
@@ -166,7 +166,6 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
 		machine_note_fixed_ports(c.body);
 	if (rc == 0)
 		rc = follow(r, &(struct app_wait){ id, defined, watch, id }, c.subject, c.done);
-	free(id);
 	free(c.target);
 	json_decref(c.body);
 	json_decref(answer);
@@ -181,11 +180,10 @@ static int send_change(struct remote *r, struct change c)
 static char *change_target(const struct remote *r, const char *kind, const char *id,
 			   const char *rest)
 {
-	char *query = pk_asprintf("%sforce=%s", rest, r->cli->set.force_deploy ? "true" : "false");
-	char *target = app_target(kind, id, query);
+	pk_text_auto_t *query = pk_asprintf("%sforce=%s", rest,
+					    r->cli->set.force_deploy ? "true" : "false");
 
-	free(query);
-	return target;
+	return app_target(kind, id, query);
 }
 
 /* The app of the first argument. It is looked up first, for a PUT would create a mistyped one. */
@@ -259,7 +257,7 @@ int app_deploy(struct remote *r, json_t *definition, const char *done)
 
 int cmd_app_deploy(struct remote *r)
 {
-	json_t *file = file_read_definition(r->cli->args.items[0], &r->err);
+	json_auto_t *file = file_read_definition(r->cli->args.items[0], &r->err);
 
 	if (file == NULL)
 		return PK_ESTATE;
@@ -270,7 +268,6 @@ int cmd_app_deploy(struct remote *r)
 
 	if (rc == 0 && !r->cli->set.package_dry_run)
 		app_note_balancer_problems(r, definition);
-	json_decref(file);
 	return rc;
 }
 
@@ -431,13 +428,12 @@ int cmd_app_rm(struct remote *r)
 
 static int read_version(struct remote *r, bool is_pod, const char *version, json_t **definition)
 {
-	struct pk_buf rest = PK_BUF_INIT;
+	pk_buf_auto_t rest = PK_BUF_INIT;
 
 	pk_buf_add_str(&rest, is_pod ? "::versions/" : "/versions/");
 	net_url_add(&rest, version);
 	int rc = service_get(r, is_pod, pk_buf_str(&rest), definition);
 	json_object_del(*definition, "version");
-	pk_buf_release(&rest);
 	return rc;
 }
 
@@ -469,7 +465,7 @@ static const char *version_before(const json_t *versions, const char *later)
 /* The latest definition that differs from that of `version`. *previous is owned. */
 static int read_previous(struct remote *r, bool is_pod, const char *version, json_t **previous)
 {
-	json_t *list = NULL, *present = NULL;
+	json_auto_t *list = NULL, *present = NULL;
 	int rc = service_get(r, is_pod, is_pod ? "::versions" : "/versions", &list);
 
 	if (rc == 0)
@@ -485,8 +481,6 @@ static int read_previous(struct remote *r, bool is_pod, const char *version, jso
 		}
 		rc = read_definition(r, is_pod, version, previous);
 	}
-	json_decref(list);
-	json_decref(present);
 	return rc;
 }
 
@@ -494,7 +488,7 @@ static int read_previous(struct remote *r, bool is_pod, const char *version, jso
 static int go_back(struct remote *r, const json_t *app)
 {
 	const struct pk_strs *args = &r->cli->args;
-	json_t *previous = NULL;
+	json_auto_t *previous = NULL;
 
 	if (args->count > 1)
 		return change_app(r, "PUT", "?",
@@ -505,7 +499,6 @@ static int go_back(struct remote *r, const json_t *app)
 	if (rc == 0)
 		rc = change_app(r, "PUT", "?partialUpdate=false&", json_incref(previous),
 				"is rolled back");
-	json_decref(previous);
 	return rc;
 }
 
@@ -538,7 +531,7 @@ static int check_alone(struct remote *r, const char *id)
 static int undo_change(struct remote *r, const char *id)
 {
 	const char *app = r->cli->args.items[0];
-	struct pk_buf rest = PK_BUF_INIT;
+	pk_buf_auto_t rest = PK_BUF_INIT;
 	int has = app_scheduler_has(r, "keep_volumes");
 
 	if (has < 0 || (has == 0 && check_alone(r, id) != 0))
@@ -548,7 +541,6 @@ static int undo_change(struct remote *r, const char *id)
 		net_url_add(&rest, app);
 	}
 	char *target = app_target("deployments", id, pk_buf_str(&rest));
-	pk_buf_release(&rest);
 	return send_change(r, (struct change){ "DELETE", target, NULL, app, "is rolled back" });
 }
 
@@ -585,7 +577,7 @@ int cmd_app_rollback(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "--dry-run needs --group; paddock app history APP shows the "
 				  "changes of one app");
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	const char *id;
 	int rc = find_deployment(r, &answer, &id);
 
@@ -595,7 +587,6 @@ int cmd_app_rollback(struct remote *r)
 		rc = go_back(r, value_at(answer, "app"));
 	else if (rc == PK_ENOENT)
 		rc = roll_back_pod(r);
-	json_decref(answer);
 	return rc;
 }
 
@@ -603,7 +594,7 @@ int cmd_app_rollback(struct remote *r)
 int cmd_app_steer(struct remote *r)
 {
 	const char *app = r->cli->args.items[0], *id;
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = find_deployment(r, &answer, &id);
 
 	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, app) : NULL;
@@ -621,14 +612,12 @@ int cmd_app_steer(struct remote *r)
 	if (rc == 0 && id == NULL)
 		rc = pk_err_set(&r->err, PK_ESTATE, "no deployment of %s is under way", app);
 	if (rc == 0) {
-		char *verb = pk_asprintf("/%s", strrchr(r->cli->command, ' ') + 1);
+		pk_text_auto_t *verb = pk_asprintf("/%s", strrchr(r->cli->command, ' ') + 1);
 
 		rc = app_ask(r, "deployments", id,
 			     (struct request){ .method = "POST", .target = verb }, NULL);
-		free(verb);
 	}
 	if (rc == 0)
 		rc = app_follow(r, id, app, "is deployed", NULL, NULL);
-	json_decref(answer);
 	return rc;
 }

@@ -14,7 +14,7 @@
 static int read_history(struct remote *r, const char *version, json_t **answer)
 {
 	const char *id = r->cli->args.items[0];
-	struct pk_buf query = PK_BUF_INIT;
+	pk_buf_auto_t query = PK_BUF_INIT;
 
 	if (id[strspn(id, "/")] == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "name an app, a pod or a group below /");
@@ -24,7 +24,6 @@ static int read_history(struct remote *r, const char *version, json_t **answer)
 	}
 	int rc = app_read(r, "history", id, pk_buf_str(&query), answer);
 
-	pk_buf_release(&query);
 	DOC_EACH (entry, value_at(*answer, "history"))
 		masking_hide_changes(NULL, entry.at);
 	return rc;
@@ -97,11 +96,11 @@ static void show_releases(const json_t *project)
 
 static int show_release(struct remote *r, const char *group, const json_t *release)
 {
-	char *query = pk_asprintf("?definitions=true&number=%d", (int)value_int(release, "number"));
+	pk_text_auto_t *query = pk_asprintf("?definitions=true&number=%d",
+					    (int)value_int(release, "number"));
 	json_auto_t *answer = NULL;
 	int rc = release_ask(r, group, (struct request){ .target = query }, &answer);
 
-	free(query);
 	if (rc != 0)
 		return rc;
 	masking_hide_changes(NULL, answer);

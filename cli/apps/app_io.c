@@ -19,12 +19,11 @@
 
 char *app_target(const char *kind, const char *id, const char *rest)
 {
-	struct pk_buf encoded = PK_BUF_INIT;
+	pk_buf_auto_t encoded = PK_BUF_INIT;
 
 	net_url_add(&encoded, id + strspn(id, "/"));
-	char *target = pk_asprintf("/v2/%s/%s%s", kind, pk_buf_str(&encoded), rest);
-	pk_buf_release(&encoded);
-	return target;
+
+	return pk_asprintf("/v2/%s/%s%s", kind, pk_buf_str(&encoded), rest);
 }
 
 int app_ask(struct remote *r, const char *kind, const char *id, struct request q, json_t **answer)
@@ -108,7 +107,7 @@ static void add_app(struct table *t, const json_t *app)
 int cmd_app_list(struct remote *r)
 {
 	struct request request = { .target = "/v2/apps?embed=apps.counts&embed=apps.deployments" };
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = remote_scheduler(r, &request, &answer);
 	json_t *apps = value_at(answer, "apps");
 
@@ -125,7 +124,6 @@ int cmd_app_list(struct remote *r)
 			add_app(&t, app.at);
 		table_print(&t, "no apps; paddock app deploy FILE starts one");
 	}
-	json_decref(answer);
 	return rc;
 }
 
@@ -167,7 +165,7 @@ static void print_waiting(struct remote *r, const json_t *app)
 	json_auto_t *deployment = deployment_of(r, app);
 	json_auto_t *queue = NULL;
 	const char *progress = value_str(deployment, "explanation");
-	struct pk_buf why = PK_BUF_INIT;
+	pk_buf_auto_t why = PK_BUF_INIT;
 
 	if (*progress != '\0')
 		cli_say("deployment: %s", progress);
@@ -180,7 +178,6 @@ static void print_waiting(struct remote *r, const json_t *app)
 		app_explain_wait(entry, &why);
 	if (why.len > 0)
 		cli_say("%s", pk_buf_str(&why));
-	pk_buf_release(&why);
 }
 
 /* A task that was refused or dropped before its start has no output. */
@@ -198,7 +195,7 @@ static void print_failure(const json_t *failure)
 static void print_vip(const char *label)
 {
 	const char *port = strrchr(label, ':');
-	struct pk_buf name = PK_BUF_INIT;
+	pk_buf_auto_t name = PK_BUF_INIT;
 	struct net_addr address;
 
 	for (const char *c = label; port != NULL && c < port; c++)
@@ -210,7 +207,6 @@ static void print_vip(const char *label)
 				? ""
 				: ".marathon.l4lb.thisdcos.directory",
 			port);
-	pk_buf_release(&name);
 }
 
 /* Prints the names at which the app answers. */
@@ -283,7 +279,7 @@ static void print_group(struct remote *r, const json_t *apps)
 
 int cmd_app_show(struct remote *r)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = app_get(r, r->cli->args.items[0], DETAILS, &answer);
 	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, r->cli->args.items[0]) : NULL;
 
@@ -297,7 +293,6 @@ int cmd_app_show(struct remote *r)
 		print_app(r, value_at(answer, "app"));
 	if (rc == 0 && !r->cli->set.json)
 		app_note_balancer_problems(r, value_at(answer, "app"));
-	json_decref(answer);
 	return members != NULL ? 0 : rc;
 }
 

@@ -114,14 +114,13 @@ static void print_names(const json_t *app)
 
 static void print_readiness_command(const json_t *command)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 
 	pk_buf_add_str(&line, value_str(command, "value"));
 	DOC_EACH (word, value_at(command, "argv"))
 		pk_buf_printf(&line, "%s%s", line.len > 0 ? " " : "",
 			      json_is_string(word.at) ? json_string_value(word.at) : "");
 	cli_say("readiness command: %s", pk_buf_str(&line));
-	pk_buf_release(&line);
 }
 
 void app_print_member_fields(const json_t *app)

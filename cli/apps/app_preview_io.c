@@ -19,20 +19,19 @@ static void show_line(const struct cli *c, char sign, const char *path, const ch
 
 static void show_value(const struct cli *c, char sign, const char *path, const json_t *value)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (value == NULL)
 		return;
 	package_add_value(value, &text);
 	show_line(c, sign, path, pk_buf_str(&text));
-	pk_buf_release(&text);
 }
 
 /* Prints the lines of `text` that `other` lacks, and returns their number. */
 static size_t show_own_lines(const struct cli *c, char sign, const char *path, const char *text,
 			     const char *other)
 {
-	struct pk_strs lines = pk_strs_split(text, "\n"), others = pk_strs_split(other, "\n");
+	pk_strs_auto_t lines = pk_strs_split(text, "\n"), others = pk_strs_split(other, "\n");
 	json_auto_t *seen = json_object();
 	size_t count = 0;
 
@@ -42,8 +41,6 @@ static size_t show_own_lines(const struct cli *c, char sign, const char *path, c
 		if (value_set_add(seen, lines.items[i]))
 			show_line(c, sign, path,
 				  ++count > LINES_SHOWN_MAX ? "..." : lines.items[i]);
-	pk_strs_release(&lines);
-	pk_strs_release(&others);
 	return count;
 }
 
@@ -92,7 +89,7 @@ static void show_new(const char *id, const json_t *to)
 {
 	size_t count = (size_t)(value_int(to, "instances") + value_int(to, "scaling.instances"));
 	double limit = value_real(to, "resourceLimits.mem");
-	struct pk_buf size = PK_BUF_INIT;
+	pk_buf_auto_t size = PK_BUF_INIT;
 
 	if (value_at(to, "mem") != NULL)
 		pk_buf_printf(&size, " with %g cpus and %g MiB of memory", value_real(to, "cpus"),
@@ -100,24 +97,22 @@ static void show_new(const char *id, const json_t *to)
 	if (limit > value_real(to, "mem"))
 		pk_buf_printf(&size, ", and a limit of %g MiB", limit);
 	cli_say("+ %s starts: %zu instance%s%s", id, count, plural(count), pk_buf_str(&size));
-	pk_buf_release(&size);
 }
 
 static bool is_listed(const json_t *volumes, const json_t *app, const char *name)
 {
 	const char *id = value_str(app, "id"), *set = value_text(app, "volumeName");
-	char *path = set == NULL || *set == '/'
-			     ? pk_strdup(set != NULL ? set : id)
-			     : pk_asprintf(
-				       "%.*s/%s",
-				       (int)((strrchr(id, '/') != NULL ? strrchr(id, '/') : id) -
-					     id),
-				       id, set);
+	pk_text_auto_t *path =
+		set == NULL || *set == '/'
+			? pk_strdup(set != NULL ? set : id)
+			: pk_asprintf(
+				  "%.*s/%s",
+				  (int)((strrchr(id, '/') != NULL ? strrchr(id, '/') : id) - id),
+				  id, set);
 	bool is = false;
 
 	DOC_EACH (each, volumes)
 		is |= value_is(each.at, "set", path) && value_is(each.at, "path", name);
-	free(path);
 	return is;
 }
 

@@ -119,10 +119,9 @@ static int ask_agent(struct search *s, const json_t *agent, const char *app)
 	if (rc == PK_EAUTH)
 		return rc;
 	if (rc != 0) {
-		char *name = pk_asprintf("agent %s", agent_name(agent));
+		pk_text_auto_t *name = pk_asprintf("agent %s", agent_name(agent));
 
 		report_gap(s, name, rc == PK_ENOENT ? "its version cannot search" : s->r->err.text);
-		free(name);
 	}
 	DOC_EACH (task, value_at(answer, "tasks"))
 		add_task(s, &peer, task.at);

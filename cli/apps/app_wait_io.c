@@ -22,18 +22,16 @@
 /* Marathon itself only lists those under way, and does not tell how one ended. */
 static int read_listed(struct remote *r, const char *id, json_t **deployment)
 {
-	json_t *all = NULL;
+	json_auto_t *all = NULL;
 	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/deployments" }, &all);
 
 	*deployment = json_pack("{s:s, s:s}", "id", id, "state",
 				doc_find(all, "id", id) != NULL ? "running" : "ended");
-	json_decref(all);
 	return rc;
 }
 
 int app_read_deployment(struct remote *r, const char *id, json_t **deployment)
 {
-
 	json_decref(*deployment);
 	*deployment = NULL;
 	int rc = app_read(r, "deployments", id, "?stability=true", deployment);
@@ -192,14 +190,13 @@ static const char *last_end(const json_t *service)
 /* Counts and times change with every answer, and are no reason to print a line again. */
 bool app_is_new_explanation(json_t *said, const char *why)
 {
-	struct pk_buf words = PK_BUF_INIT;
+	pk_buf_auto_t words = PK_BUF_INIT;
 
 	for (; *why != '\0'; why++)
 		if (!isdigit((unsigned char)*why))
 			pk_buf_add_u8(&words, (uint8_t)*why);
-	bool is_new = words.len > 0 && value_set_add(said, pk_buf_str(&words));
-	pk_buf_release(&words);
-	return is_new;
+
+	return words.len > 0 && value_set_add(said, pk_buf_str(&words));
 }
 
 static void show_deployment(struct progress *p, const json_t *deployment, int64_t now_ms)
@@ -226,14 +223,13 @@ static void show_crashes(struct remote *r, struct progress *p)
 {
 	if (p->stability != RESTARTING)
 		return;
-	char *line = pk_asprintf("a task of %s has ended (%.200s)", value_str(p->worst, "id"),
-				 last_end(p->worst));
+	pk_text_auto_t *line = pk_asprintf("a task of %s has ended (%.200s)",
+					   value_str(p->worst, "id"), last_end(p->worst));
 
 	if (app_is_new_explanation(p->said, line)) {
 		cli_note("%s; waiting for the next to stay up", line);
 		note_service_output(r, p->worst);
 	}
-	free(line);
 }
 
 static void show_uptime(const struct progress *p, const struct cli_settings *set)

@@ -1,5 +1,4 @@
 /* Asks agents about the images of a Compose project, and completes its release. */
-#include "base/encode.h"
 #include "cli/apps/apply_io.h"
 #include "cli/apps/apply_ports_io.h"
 #include "cli/compose/adapt.h"

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/mem.h"
 #include "cli/apps/masking.h"
 #include "cli/apps/release_io.h"
 #include "cli/table.h"
@@ -58,7 +59,7 @@ static const struct project_disk disk = { kind_of, pk_file_read, list_directory 
 void apply_read_folder(struct release *out)
 {
 	json_auto_t *environment = read_environment();
-	char *directory = get_current_dir_name();
+	pk_text_auto_t *directory = get_current_dir_name();
 	struct project_options options = { .disk = &disk,
 					   .working_directory = directory,
 					   .environment = environment };
@@ -69,7 +70,6 @@ void apply_read_folder(struct release *out)
 	project_init(&project, &options);
 	release_read(out, &project);
 	project_release(&project);
-	free(directory);
 }
 
 /* Prints the notes and problems. Returns an error if there is a problem. */
@@ -113,7 +113,7 @@ static int read_release(struct apply *a)
 	struct memory memory = { .apply = a };
 	const struct cli *c = a->remote->cli;
 	struct pk_err *err = &a->remote->err;
-	char *directory = get_current_dir_name();
+	pk_text_auto_t *directory = get_current_dir_name();
 
 	if (directory == NULL)
 		return pk_err_sys(err, errno, "the working directory");
@@ -148,7 +148,6 @@ static int read_release(struct apply *a)
 	else
 		*err = cause;
 	project_release(&project);
-	free(directory);
 	return rc;
 }
 

@@ -250,7 +250,7 @@ static int plan_jobs(struct apply *a, json_t *jobs)
 static int plan_secret(struct apply *a, const char *name, const char *wanted)
 {
 	struct remote *r = a->remote;
-	struct pk_buf present = PK_BUF_INIT;
+	pk_buf_auto_t present = PK_BUF_INIT;
 	int rc = secret_name_is_external(name) ? 0 : release_ask_secret(r, "GET", name, NULL);
 
 	if (wanted == NULL && rc == PK_ENOENT)
@@ -268,7 +268,6 @@ static int plan_secret(struct apply *a, const char *name, const char *wanted)
 		json_object_set_new(a->secrets, name, json_boolean(rc == 0));
 	masking_learn_base64(&a->mask, wanted);
 	masking_learn_base64(&a->mask, rc == 0 ? pk_buf_str(&present) : "");
-	pk_buf_release(&present);
 	return 0;
 }
 

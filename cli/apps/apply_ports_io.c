@@ -6,7 +6,7 @@
 /* Sets *answer to the scheduler's owned answer. */
 static int ask(struct remote *r, const char *id, const json_t *mappings, json_t **answer)
 {
-	struct pk_buf query = PK_BUF_INIT;
+	pk_buf_auto_t query = PK_BUF_INIT;
 
 	DOC_EACH (mapping, mappings)
 		if (value_int(mapping.at, "servicePort") != 0)
@@ -14,10 +14,8 @@ static int ask(struct remote *r, const char *id, const json_t *mappings, json_t 
 				      (int)value_int(mapping.at, "servicePort"));
 	if (query.len == 0)
 		return 0;
-	int rc = app_read(r, "ports", id, pk_buf_str(&query), answer);
 
-	pk_buf_release(&query);
-	return rc;
+	return app_read(r, "ports", id, pk_buf_str(&query), answer);
 }
 
 static void settle(struct apply *a, struct project *p, const char *service, json_t *mapping,

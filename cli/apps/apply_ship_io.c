@@ -1,6 +1,7 @@
 /* Hands a planned release to the scheduler, which carries it out or goes back, also without this command. */
 #include <inttypes.h>
 
+#include "base/mem.h"
 #include "cli/apps/apply_io.h"
 #include "cli/apps/filling_io.h"
 #include "cli/apps/release_io.h"
@@ -105,12 +106,11 @@ int apply_ship(struct apply *a, json_t **result)
 
 	if ((needs_overlay(&a->release) && ensure_overlay(r) != 0) || send_secrets(a) != 0)
 		return r->err.code;
-	char *query = pk_asprintf("joined=%" PRId64, a->awaited);
+	pk_text_auto_t *query = pk_asprintf("joined=%" PRId64, a->awaited);
 	int rc = release_submit(r, a->release.group,
 				&(struct submission){ a->request, query, r->cli->set.apply_force },
 				result);
 
-	free(query);
 	if (rc == 0 && json_object_size(a->release.imports) > 0 &&
 	    (value_is(*result, "phase", "checking") || value_is(*result, "phase", "filling")))
 		rc = fill(a, result);

@@ -181,7 +181,7 @@ static void show_address(const json_t *address, const char *machine)
 	const char *app = value_str(address, "app"), *host = value_text(address, "host");
 	int port = (int)value_int(address, "port");
 	bool is_secure = value_flag(address, "https");
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (host == NULL)
 		pk_buf_printf(&text, "%s:%d -> %d/%s", value_text_or(address, "bind", machine),
@@ -195,7 +195,6 @@ static void show_address(const json_t *address, const char *machine)
 	if (value_at(address, "unchecked") != NULL)
 		pk_buf_printf(&text, "  (not checked: %s)", value_str(address, "unchecked"));
 	cli_say("  %s  %s", app, pk_buf_str(&text));
-	pk_buf_release(&text);
 }
 
 void apply_show_addresses(struct apply *a, const json_t *result)

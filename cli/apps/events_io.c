@@ -7,7 +7,6 @@
 #include "cli/apps/app_group_io.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/state.h"
-#include "net/http/relay.h"
 
 #define POLL_MS       500
 #define LINES_DEFAULT 20

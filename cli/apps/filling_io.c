@@ -19,14 +19,13 @@ static char *query_of(const struct filling *f, const char *action)
 /* Replaces the release if it succeeds. */
 static int ask(const struct filling *f, const char *method, const char *action)
 {
-	char *query = query_of(f, action);
+	pk_text_auto_t *query = query_of(f, action);
 	json_t *answer = NULL;
 	int rc = release_ask(f->r, f->group, (struct request){ .method = method, .target = query },
 			     &answer);
 
 	json_decref(rc == 0 ? *f->release : answer);
 	*f->release = rc == 0 ? answer : *f->release;
-	free(query);
 	return rc;
 }
 
@@ -59,8 +58,9 @@ static void on_signal(void *owner, int signum)
 int filling_run(struct filling *f)
 {
 	struct remote *r = f->r;
-	char *query = query_of(f, "::renew"), *path = app_target("releases", f->group, query),
-	     *target = pk_asprintf("/marathon%s", path);
+	pk_text_auto_t *query = query_of(f, "::renew"),
+		       *path = app_target("releases", f->group, query),
+		       *target = pk_asprintf("/marathon%s", path);
 	struct lease *lease = lease_new(r, target, NULL, NULL, NULL);
 	struct interruption signals = interruption_watch(r, on_signal, f->stop);
 	bool is_filled = await_volumes(f) == 0 &&
@@ -68,9 +68,6 @@ int filling_run(struct filling *f)
 
 	interruption_release(&signals);
 	lease_free(lease);
-	free(query);
-	free(path);
-	free(target);
 	if (is_filled)
 		return ask(f, "POST", "::commit");
 	const struct pk_err cause = f->stop->code != 0 ? *f->stop : r->err;

@@ -2,6 +2,7 @@
 
 #include <glob.h>
 
+#include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/apply_io.h"
 #include "cli/compose/compose.h"
@@ -48,12 +49,11 @@ static char *choose_app(struct remote *r, const struct release *here, const char
 
 	DOC_EACH (app, value_at(answer, "apps")) {
 		const char *group = value_str(app.at, "labels." RELEASE_LABEL);
-		char *id = pk_asprintf("%s/%s", group, name);
+		pk_text_auto_t *id = pk_asprintf("%s/%s", group, name);
 		int rank = *group != '\0' && value_is(app.at, "id", id)
 				   ? rank_project(r, here, group)
 				   : 0;
 
-		free(id);
 		if (rank == 0 || rank < best_rank)
 			continue;
 		rival = rank == best_rank ? best : NULL;

@@ -26,10 +26,9 @@ static int add_environment(json_t *run, const struct pk_strs *pairs, struct pk_e
 
 		if (equals == NULL || equals == pair)
 			return pk_err_set(err, PK_EINVAL, "--env takes NAME=VALUE, not %s", pair);
-		char *name = pk_strndup(pair, (size_t)(equals - pair));
+		pk_text_auto_t *name = pk_strndup(pair, (size_t)(equals - pair));
 		int rc = json_object_set_new(value_ensure(run, "env", json_object()), name,
 					     json_string(equals + 1));
-		free(name);
 		if (rc != 0)
 			return pk_err_set(err, PK_EINVAL, "a variable of --env is not UTF-8");
 	}
@@ -112,7 +111,7 @@ static json_t *job_of_file(const struct cli *c, struct pk_err *err)
 /* A file that `job show --json` has written names its version, so that it cannot undo a later change. */
 static int replace(struct remote *r, const json_t *job, const char *version, json_t **answer)
 {
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 
 	pk_buf_add_str(&target, SCHEDULED_JOBS "/");
 	pk_percent_encode(value_str(job, "id"), PK_PERCENT_UNRESERVED, &target);
@@ -123,7 +122,6 @@ static int replace(struct remote *r, const json_t *job, const char *version, jso
 	int rc = remote_gateway(
 		r, &(struct request){ .method = "PUT", .target = pk_buf_str(&target), .json = job },
 		answer);
-	pk_buf_release(&target);
 	if (r->status == 412)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "%s was changed after this file was saved: start again from "

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "api/stamp.h"
-#include "base/encode.h"
 #include "base/mem.h"
 #include "cli/table.h"
 
@@ -34,10 +33,9 @@ int job_ask(struct remote *r, const char *method, const char *rest, json_t **ans
 
 	if (*name == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "name a job: see paddock job list");
-	char *id = job_id_of(name);
+	pk_text_auto_t *id = job_id_of(name);
 	int rc = remote_send(r, remote_gateway, (struct request){ .method = method }, answer,
 			     JOBS_PREFIX "/v1/jobs/%s%s", remote_encode(r, id), rest);
-	free(id);
 	if (rc == PK_ENOENT && strncmp(rest, "/runs/", strlen("/runs/")) != 0)
 		return pk_err_set(&r->err, rc, "there is no job %s: see paddock job list",
 				  job_name(r));
@@ -248,7 +246,7 @@ static void print_job(const json_t *job)
 	struct table t = table_new(JOB_HEADINGS);
 	const char *image = value_text_or(job, "run.docker.image",
 					  value_text(job, "run.ucr.image.id"));
-	struct pk_buf command = PK_BUF_INIT;
+	pk_buf_auto_t command = PK_BUF_INIT;
 
 	add_job(&t, job);
 	table_print(&t, "");
@@ -269,7 +267,6 @@ static void print_job(const json_t *job)
 		value_real(job, "history.missedCount"));
 	putchar('\n');
 	print_runs(job, RUNS_SHOWN);
-	pk_buf_release(&command);
 }
 
 int cmd_job_show(struct remote *r)
@@ -307,10 +304,9 @@ int cmd_job_history(struct remote *r)
 static int stop_run(struct remote *r, const json_t *run)
 {
 	const char *id = value_str(run, "id");
-	char *rest = pk_asprintf("/runs/%s/actions/stop", id);
+	pk_text_auto_t *rest = pk_asprintf("/runs/%s/actions/stop", id);
 	int rc = run_has_ended(run) ? PK_ENOENT : job_ask(r, "POST", rest, NULL);
 
-	free(rest);
 	if (rc == 0)
 		cli_say("run %s of %s is being stopped", id, job_name(r));
 	else if (rc == PK_ENOENT)

@@ -36,11 +36,10 @@ static const char *task_id_of(const json_t *run)
 
 static int attempt_open(struct attempt *a, struct remote *r, const char *task_id)
 {
-	char *target = pk_asprintf("/tasks?task_id=%s", task_id);
+	pk_text_auto_t *target = pk_asprintf("/tasks?task_id=%s", task_id);
 	json_auto_t *tasks = NULL;
 	int rc = remote_master_list(r, target, "tasks", &tasks);
 
-	free(target);
 	if (rc != 0)
 		return rc;
 	if (json_array_size(tasks) == 0)
@@ -102,11 +101,10 @@ static int show_rest(struct attempt *a, struct remote *r, const json_t *run)
 /* Replaces *run by its present state. Only a run that has ended is looked up in the history, which is large. */
 static int refresh(struct remote *r, json_t **run)
 {
-	char *rest = pk_asprintf("/runs/%s", value_str(*run, "id"));
+	pk_text_auto_t *rest = pk_asprintf("/runs/%s", value_str(*run, "id"));
 	json_t *now = NULL;
 	int rc = job_ask(r, "GET", rest, &now);
 
-	free(rest);
 	if (rc == PK_ENOENT) {
 		json_decref(now);
 		now = NULL;

@@ -8,10 +8,9 @@
 
 static void learn(struct mask *m, const char *name, const char *value)
 {
-	char *variable = pk_asprintf("%s=%s", name, value);
+	pk_text_auto_t *variable = pk_asprintf("%s=%s", name, value);
 
 	mask_learn_variable(m, variable);
-	free(variable);
 }
 
 void masking_learn_variables(struct mask *m, json_t *variables)
@@ -26,14 +25,13 @@ void masking_learn_variables(struct mask *m, json_t *variables)
 
 void masking_learn_base64(struct mask *m, const char *secret)
 {
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 
 	if (pk_base64_decode(pk_bytes_str(secret), &value, NULL) == 0) {
 		while (value.len > 0 && value.data[value.len - 1] == '\n')
 			value.len--;
 		learn(m, "secret", pk_buf_str(&value));
 	}
-	pk_buf_release(&value);
 }
 
 /* ---- the texts that a user fills ---- */
@@ -47,11 +45,9 @@ static void add_text(json_t *texts, const char *place, const char *name, json_t 
 
 static bool is_one_of(const char *key, const char *words)
 {
-	struct pk_strs each = pk_strs_split(words, " ");
-	bool is = pk_strs_has(&each, key);
+	pk_strs_auto_t each = pk_strs_split(words, " ");
 
-	pk_strs_release(&each);
-	return is;
+	return pk_strs_has(&each, key);
 }
 
 static void gather(json_t *texts, const char *place, const char *key, json_t *v)
@@ -64,16 +60,15 @@ static void gather(json_t *texts, const char *place, const char *key, json_t *v)
 	if (json_is_string(v) && is_one_of(key, "cmd command content shell uri value"))
 		add_text(texts, place, "", v);
 	json_object_foreach (v, name, member) {
-		char *inner = pk_asprintf("%s%s%s", place, dot, name);
+		pk_text_auto_t *inner = pk_asprintf("%s%s%s", place, dot, name);
 
 		if (has_pairs && json_is_string(member))
 			add_text(texts, inner, name, member);
 		else if (!has_pairs)
 			gather(texts, inner, name, member);
-		free(inner);
 	}
 	DOC_EACH (item, v) {
-		char *inner = pk_asprintf("%s.%zu", place, item.index);
+		pk_text_auto_t *inner = pk_asprintf("%s.%zu", place, item.index);
 
 		if (has_words && json_is_string(item.at)) {
 			add_text(texts, inner,
@@ -86,7 +81,6 @@ static void gather(json_t *texts, const char *place, const char *key, json_t *v)
 		} else {
 			gather(texts, inner, "", item.at);
 		}
-		free(inner);
 	}
 }
 
@@ -101,14 +95,12 @@ static json_t *texts_of(json_t *definition)
 
 static char *masked(const struct mask *m, const json_t *entry)
 {
-	struct pk_buf out = PK_BUF_INIT;
+	pk_buf_auto_t out = PK_BUF_INIT;
 
 	mask_value(m, pk_bytes_str(value_str(entry, "name")),
 		   pk_bytes_str(value_str(entry, "text")), &out);
-	char *text = pk_strdup(pk_buf_str(&out));
 
-	pk_buf_release(&out);
-	return text;
+	return pk_strdup(pk_buf_str(&out));
 }
 
 json_t *masking_find(const struct mask *m, json_t *definition)
@@ -118,12 +110,10 @@ json_t *masking_find(const struct mask *m, json_t *definition)
 	const char *place;
 
 	json_object_foreach (texts, place, entry) {
-		char *known = masked(m, entry), *guessed = masked(NULL, entry);
+		pk_text_auto_t *known = masked(m, entry), *guessed = masked(NULL, entry);
 
 		if (strcmp(known, guessed) != 0)
 			json_array_append_new(places, json_string(place));
-		free(known);
-		free(guessed);
 	}
 	return places;
 }
@@ -136,10 +126,10 @@ static void note_masked(struct mask *m, json_t *texts, const json_t *places)
 	json_t *entry;
 
 	json_object_foreach (texts, place, entry) {
-		char *text = value_lists(places, place) ? pk_strdup(MASK_TEXT) : masked(m, entry);
+		pk_text_auto_t *text = value_lists(places, place) ? pk_strdup(MASK_TEXT)
+								  : masked(m, entry);
 
 		json_object_set_new(entry, "masked", json_string_nocheck(text));
-		free(text);
 	}
 }
 

@@ -1,6 +1,5 @@
 /* paddock net check and paddock net vips, which ask the paddock-net of a node. */
 #include "base/mem.h"
-#include "base/ports.h"
 #include "cli/tasks/members_io.h"
 #include "cli/tasks/task_io.h"
 

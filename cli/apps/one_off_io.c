@@ -1,6 +1,7 @@
 /* paddock app run: defines the job of one_off.h, runs it once, and removes it. */
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/rng.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/job_io.h"
@@ -128,7 +129,7 @@ int cmd_app_run(struct remote *r)
 
 	if (job == NULL)
 		return r->err.code;
-	char *id = pk_strdup(value_str(job, "id"));
+	pk_text_auto_t *id = pk_strdup(value_str(job, "id"));
 
 	of_job.args = (struct pk_strs){ &id, 1 };
 	r->cli = &of_job;
@@ -137,6 +138,5 @@ int cmd_app_run(struct remote *r)
 
 	interruption_release(&signals);
 	r->cli = given;
-	free(id);
 	return rc;
 }

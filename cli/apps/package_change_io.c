@@ -1,11 +1,9 @@
 /* paddock package install, update, rollback and uninstall. */
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/package_io.h"
 #include "cli/machines/machine_io.h"
-#include "cli/table.h"
 #include "cli/volumes/loss_io.h"
 #include <stdio.h>
 
@@ -140,13 +138,12 @@ int cmd_package_install(struct remote *r)
 	int rc = package_ask(r, "/package/install", request, &answer);
 	if (rc != 0 || r->cli->set.package_dry_run)
 		return rc != 0 ? rc : report_dry_run(r, answer);
-	char *done = pk_asprintf("runs %s %s", value_str(answer, "packageName"),
-				 value_str(answer, "packageVersion"));
+	pk_text_auto_t *done = pk_asprintf("runs %s %s", value_str(answer, "packageName"),
+					   value_str(answer, "packageVersion"));
 	rc = follow(r, answer, done,
 		    "paddock package update --force changes options, and uninstall removes it");
 	if (rc == 0 && !r->cli->set.json)
 		package_say_lines(value_str(answer, "postInstallNotes"));
-	free(done);
 	return rc;
 }
 
@@ -154,7 +151,7 @@ int cmd_package_install(struct remote *r)
 
 static void print_side(const struct cli *c, const json_t *change, const char *side, char sign)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 
 	if (json_object_get(change, side) == NULL)
 		return;
@@ -162,7 +159,6 @@ static void print_side(const struct cli *c, const json_t *change, const char *si
 	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
 	cli_say("%c %s: %s", sign, value_str(change, "path"), pk_buf_str(&line));
 	fputs(cli_colour(c, CLI_PLAIN), stdout);
-	pk_buf_release(&line);
 }
 
 /* Takes the request. It is sent twice: for the difference, and then for the change that was shown. */

@@ -19,11 +19,10 @@
 
 static void each_line(const char *text, void (*print)(const char *fmt, ...))
 {
-	struct pk_strs lines = pk_strs_split(text, "\r\n");
+	pk_strs_auto_t lines = pk_strs_split(text, "\r\n");
 
 	for (size_t i = 0; i < lines.count; i++)
 		print("%s", lines.items[i]);
-	pk_strs_release(&lines);
 }
 
 void package_say_lines(const char *text)
@@ -33,12 +32,11 @@ void package_say_lines(const char *text)
 
 void package_add_value(const json_t *value, struct pk_buf *out)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	value_format(value, &text);
 	pk_buf_add_bytes(out, pk_utf8_cut(pk_buf_bytes(&text), VALUE_BYTES_MAX));
 	pk_buf_add_str(out, text.len > VALUE_BYTES_MAX ? "..." : "");
-	pk_buf_release(&text);
 }
 
 int package_ask(struct remote *r, const char *path, json_t *body, json_t **answer)
@@ -104,7 +102,7 @@ static json_t *read_options(struct remote *r)
 
 json_t *package_request(struct remote *r)
 {
-	json_t *options = read_options(r);
+	json_auto_t *options = read_options(r);
 
 	if (options == NULL)
 		return NULL;
@@ -114,7 +112,6 @@ json_t *package_request(struct remote *r)
 				    value_string(r->cli->set.package_app_id));
 	if (json_object_size(options) > 0)
 		json_object_set(request, "options", options);
-	json_decref(options);
 	return request;
 }
 
@@ -130,14 +127,13 @@ static void add_summary(struct table *t, const char *text)
 
 int cmd_package_search(struct remote *r)
 {
-	struct pk_buf query = PK_BUF_INIT;
+	pk_buf_auto_t query = PK_BUF_INIT;
 	json_auto_t *answer = NULL;
 
 	for (size_t i = 0; i < r->cli->args.count; i++)
 		pk_buf_printf(&query, "%s ", r->cli->args.items[i]);
 	int rc = package_ask(r, "/package/search",
 			     json_pack("{so}", "query", value_string(pk_buf_str(&query))), &answer);
-	pk_buf_release(&query);
 	if (rc == 0 && r->cli->set.json)
 		doc_print(value_at(answer, "packages"));
 	if (rc != 0 || r->cli->set.json)
@@ -158,7 +154,7 @@ static void print_options(const json_t *schema)
 	json_t *option;
 
 	json_object_foreach (options, name, option) {
-		struct pk_buf line = PK_BUF_INIT;
+		pk_buf_auto_t line = PK_BUF_INIT;
 
 		pk_buf_printf(&line, "%s (%s", name, value_text_or(option, "type", "any type"));
 		if (value_at(option, "default") != NULL) {
@@ -172,13 +168,12 @@ static void print_options(const json_t *schema)
 		cli_say("  %s)", pk_buf_str(&line));
 		if (value_text(option, "description") != NULL)
 			cli_say("      %s", value_str(option, "description"));
-		pk_buf_release(&line);
 	}
 }
 
 static void print_package(const json_t *package, json_t *versions)
 {
-	struct pk_buf list = PK_BUF_INIT;
+	pk_buf_auto_t list = PK_BUF_INIT;
 	const char *version;
 	json_t *ignored;
 
@@ -194,7 +189,6 @@ static void print_package(const json_t *package, json_t *versions)
 	if (value_at(package, "config") != NULL)
 		cli_say("options, for --set NAME=VALUE:");
 	print_options(value_at(package, "config"));
-	pk_buf_release(&list);
 }
 
 int cmd_package_describe(struct remote *r)
@@ -277,8 +271,8 @@ int cmd_package_list(struct remote *r)
 /* Returns an owned URL, or NULL with *err. A path that exists here becomes a file URL. */
 static json_t *url_of(const char *word, struct pk_err *err)
 {
-	char *path = strstr(word, "://") == NULL ? realpath(word, NULL) : NULL;
-	struct pk_buf url = PK_BUF_INIT;
+	pk_text_auto_t *path = strstr(word, "://") == NULL ? realpath(word, NULL) : NULL;
+	pk_buf_auto_t url = PK_BUF_INIT;
 
 	/* A word with a colon may be a URL such as builtin:paddock, which the server judges. */
 	if (path == NULL && strchr(word, ':') == NULL) {
@@ -290,10 +284,8 @@ static json_t *url_of(const char *word, struct pk_err *err)
 		return value_string(word);
 	pk_buf_add_str(&url, "file://");
 	pk_percent_encode(path, PK_PERCENT_UNRESERVED "/", &url);
-	json_t *text = json_string(pk_buf_str(&url));
-	pk_buf_release(&url);
-	free(path);
-	return text;
+
+	return json_string(pk_buf_str(&url));
 }
 
 static void print_repositories(const json_t *repositories)

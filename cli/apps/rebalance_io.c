@@ -1,7 +1,6 @@
 /* paddock cluster rebalance. The scheduler does the work, so it goes on if the command is interrupted. */
 #include <stdio.h>
 
-#include "base/encode.h"
 #include "cli/doc.h"
 #include "cli/local/local_io.h"
 #include "cli/remote_io.h"

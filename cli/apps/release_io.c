@@ -4,7 +4,6 @@
 
 #include "api/secret_name.h"
 #include "base/base64.h"
-#include "base/encode.h"
 #include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/gateway_io.h"
@@ -55,7 +54,7 @@ int release_ask(struct remote *r, const char *group, struct request q, json_t **
 static int ask_secret(struct remote *r, struct request q, const char *name, const char *base64,
 		      json_t **answer)
 {
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 	int rc = base64 != NULL ? pk_base64_decode(pk_bytes_str(base64), &value, &r->err) : 0;
 
 	q.bytes = pk_buf_bytes(&value);
@@ -66,7 +65,6 @@ static int ask_secret(struct remote *r, struct request q, const char *name, cons
 	if (rc == 0 && answer != NULL &&
 	    (*answer = value_parse(pk_buf_bytes(&r->body), &r->err)) == NULL)
 		rc = r->err.code;
-	pk_buf_release(&value);
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the secret %s", name);
 }
 
@@ -108,7 +106,7 @@ int release_submit(struct remote *r, const char *group, const struct submission 
 		   json_t **release)
 {
 	json_auto_t *ids = json_pack("[s]", group);
-	char *query = pk_asprintf("?force=%s&%s", s->force ? "true" : "false", s->query);
+	pk_text_auto_t *query = pk_asprintf("?force=%s&%s", s->force ? "true" : "false", s->query);
 	int rc;
 
 	while ((rc = release_ask(
@@ -117,7 +115,6 @@ int release_submit(struct remote *r, const char *group, const struct submission 
 			release)) != 0 &&
 	       value_is(*release, "running.phase", "undoing"))
 		local_pause(r->loop, POLL_MS);
-	free(query);
 	if (value_at(*release, "running") != NULL)
 		return pk_err_set(&r->err, PK_EAGAIN,
 				  "another release of %s runs: wait, or cancel it with --force",
@@ -141,12 +138,11 @@ int release_submit(struct remote *r, const char *group, const struct submission 
 
 static int refresh(struct remote *r, const char *group, json_t **release)
 {
-	char *query = pk_asprintf("?number=%" PRId64, value_int(*release, "number"));
+	pk_text_auto_t *query = pk_asprintf("?number=%" PRId64, value_int(*release, "number"));
 
 	local_pause(r->loop, POLL_MS);
 	int rc = release_ask(r, group, (struct request){ .target = query }, release);
 
-	free(query);
 	return is_outage(r, rc) ? pk_err_wrap(&r->err,
 					      "the release goes on without this command, and "
 					      "paddock app history %s shows its result",

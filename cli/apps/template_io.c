@@ -80,7 +80,7 @@ static int reload(const char *command, struct pk_err *err)
 static int replace(const struct cli *c, struct pk_bytes text, size_t count, struct pk_err *err)
 {
 	const char *path = c->args.items[2];
-	struct pk_buf old = PK_BUF_INIT;
+	pk_buf_auto_t old = PK_BUF_INIT;
 	struct stat st;
 	bool existed = stat(path, &st) == 0;
 	unsigned mode = existed ? st.st_mode & 0777 : 0666;
@@ -95,7 +95,6 @@ static int replace(const struct cli *c, struct pk_bytes text, size_t count, stru
 				 : unlink(path) == 0)
 			pk_err_wrap(err, "%s is unchanged", path);
 	}
-	pk_buf_release(&old);
 	fflush(stdout);
 	return rc;
 }
@@ -129,7 +128,7 @@ static int follow(struct remote *r, const struct mustache *template)
 int cmd_template(struct remote *r)
 {
 	const char *path = r->cli->args.items[1];
-	struct pk_buf saved = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t saved = PK_BUF_INIT, text = PK_BUF_INIT;
 	struct mustache *template = NULL;
 	int rc = pk_file_read(path, MUSTACHE_BYTES_MAX, &saved, &r->err);
 
@@ -140,7 +139,5 @@ int cmd_template(struct remote *r)
 	if (rc == 0)
 		rc = r->cli->set.follow ? follow(r, template) : fill(r, template);
 	mustache_free(template);
-	pk_buf_release(&text);
-	pk_buf_release(&saved);
 	return rc;
 }

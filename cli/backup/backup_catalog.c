@@ -5,7 +5,6 @@
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "base/mutant.h"
-#include "cli/backup/backup_state.h"
 #include "cli/tasks/state.h"
 
 #define HOUR_MS 3600000LL

@@ -31,7 +31,7 @@ int backup_seal(const json_t *state, struct pk_bytes passphrase, unsigned cost, 
 		struct pk_err *err)
 {
 	uint8_t header[HEADER_BYTES] = MAGIC;
-	struct pk_buf plain = PK_BUF_INIT;
+	pk_buf_auto_t plain = PK_BUF_INIT;
 	struct keyring *keys = NULL;
 
 	header[COST_AT] = (uint8_t)cost;
@@ -46,7 +46,6 @@ int backup_seal(const json_t *state, struct pk_bytes passphrase, unsigned cost, 
 		pk_buf_add(out, header, sizeof(header));
 		keyring_seal(keys, pk_bytes(header, sizeof(header)), pk_buf_bytes(&plain), out);
 	}
-	pk_buf_release(&plain);
 	keyring_free(keys);
 	return rc;
 }
@@ -68,7 +67,7 @@ int backup_check(struct pk_bytes file, struct pk_err *err)
 
 json_t *backup_open(struct pk_bytes file, struct pk_bytes passphrase, struct pk_err *err)
 {
-	struct pk_buf plain = PK_BUF_INIT;
+	pk_buf_auto_t plain = PK_BUF_INIT;
 	struct keyring *keys = NULL;
 	json_t *state = NULL;
 
@@ -83,7 +82,6 @@ json_t *backup_open(struct pk_bytes file, struct pk_bytes passphrase, struct pk_
 		pk_err_set(err, PK_EAUTH, "the passphrase is wrong");
 	else if (state == NULL)
 		pk_err_set(err, PK_ECORRUPT, "the backup is damaged or cut off");
-	pk_buf_release(&plain);
 	keyring_free(keys);
 	return state;
 }

@@ -8,7 +8,7 @@
 static int save_znodes(struct remote *r, const char *path, struct pk_bytes passphrase)
 {
 	json_auto_t *state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 
 	if (backup_znodes_read(r, state) != 0 ||
 	    backup_state_save(state, path, passphrase, &r->err) != 0)
@@ -16,13 +16,12 @@ static int save_znodes(struct remote *r, const char *path, struct pk_bytes passp
 	backup_state_describe_znodes(state, &summary);
 	cli_say("Saved %s to %s. Without the passphrase, nobody can restore it.",
 		pk_buf_str(&summary), path);
-	pk_buf_release(&summary);
 	return 0;
 }
 
 static int save(struct remote *r, const char *path, struct pk_bytes passphrase)
 {
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 	json_auto_t *state = NULL;
 
 	if (backup_state_take(r, r->cli->set.backup_znodes, &state) != 0)
@@ -36,7 +35,6 @@ static int save(struct remote *r, const char *path, struct pk_bytes passphrase)
 	backup_state_describe(state, &summary);
 	cli_say("Saved %s, and the users, to %s. Without the passphrase, nobody can restore it.",
 		pk_buf_str(&summary), path);
-	pk_buf_release(&summary);
 	return 0;
 }
 
@@ -53,7 +51,7 @@ int cmd_backup(struct remote *r)
 {
 	const char *path = r->cli->args.items[0];
 	bool has_gateway = r->cli->set.backup_server == NULL;
-	struct pk_buf passphrase = PK_BUF_INIT;
+	pk_buf_auto_t passphrase = PK_BUF_INIT;
 
 	if (cli_command_named("backups", path) != NULL)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -72,6 +70,5 @@ int cmd_backup(struct remote *r)
 		rc = backup_passphrase_read(r, true, &passphrase);
 	if (rc == 0)
 		rc = (has_gateway ? save : save_znodes)(r, path, pk_buf_bytes(&passphrase));
-	pk_buf_release(&passphrase);
 	return rc;
 }

@@ -128,13 +128,12 @@ int backup_session_dump(struct backup_session *s, struct znodes *out, struct pk_
 
 	if (rc == PK_ETIMEDOUT && is_zookeeper(session))
 		return pk_err_set(err, PK_EFOREIGN, "the store is a ZooKeeper");
-	struct pk_strs servers = pk_strs_split(zks_servers(session), ",");
+	pk_strs_auto_t servers = pk_strs_split(zks_servers(session), ",");
 	for (size_t i = 0; rc == PK_ETIMEDOUT && i < ROUNDS * servers.count; i++) {
 		if (i % servers.count == 0)
 			local_pause(zks_loop(session), ROUND_PAUSE_MS);
 		rc = dump_from(&s->control, servers.items[i % servers.count], out, &why);
 	}
-	pk_strs_release(&servers);
 	cli_progress_end();
 	if (rc == PK_EAUTH && s->cli.set.backup_server == NULL)
 		rc = PK_EFOREIGN;

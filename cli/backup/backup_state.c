@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "cli/compose/project.h"
 #include "cli/table.h"
 #include "cli/tasks/state.h"

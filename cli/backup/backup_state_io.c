@@ -4,7 +4,6 @@
 
 #include "api/stamp.h"
 #include "base/file.h"
-#include "base/mem.h"
 #include "cli/backup/backup_conversion.h"
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/backup_znodes_io.h"
@@ -344,7 +343,7 @@ int backup_passphrase_read(struct remote *r, bool is_new, struct pk_buf *out)
 
 json_t *backup_state_load(struct remote *r, const char *path)
 {
-	struct pk_buf file = PK_BUF_INIT, passphrase = PK_BUF_INIT;
+	pk_buf_auto_t file = PK_BUF_INIT, passphrase = PK_BUF_INIT;
 	json_t *state = NULL;
 	int rc = pk_file_read(path, BACKUP_BYTES_MAX, &file, &r->err);
 
@@ -353,8 +352,6 @@ json_t *backup_state_load(struct remote *r, const char *path)
 	if (rc == 0 && backup_passphrase_read(r, false, &passphrase) == 0 &&
 	    (state = backup_open(pk_buf_bytes(&file), pk_buf_bytes(&passphrase), &r->err)) == NULL)
 		pk_err_wrap(&r->err, "%s", path);
-	pk_buf_release(&file);
-	pk_buf_release(&passphrase);
 	backup_convert(state);
 	return state;
 }
@@ -380,11 +377,10 @@ int backup_check_target(const char *path, struct pk_err *err)
 int backup_state_save(const json_t *state, const char *path, struct pk_bytes passphrase,
 		      struct pk_err *err)
 {
-	struct pk_buf file = PK_BUF_INIT;
+	pk_buf_auto_t file = PK_BUF_INIT;
 	int rc = backup_seal(state, passphrase, BACKUP_COST, &file, err);
 
 	if (rc == 0)
 		rc = pk_file_replace(path, pk_buf_bytes(&file), 0600, true, err);
-	pk_buf_release(&file);
 	return rc;
 }

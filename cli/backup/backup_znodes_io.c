@@ -9,7 +9,7 @@
 
 static int format_export(struct zk_tree_copy *snapshot, json_t *state, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT, data = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT, data = PK_BUF_INIT;
 	json_t *tops = json_array();
 	const char *path, *acl;
 	json_int_t count = 0;
@@ -30,8 +30,6 @@ static int format_export(struct zk_tree_copy *snapshot, json_t *state, struct pk
 		state, "znodes",
 		json_pack("{sI so ss}", "count", count, "tops", tops, "export", pk_buf_str(&text)));
 	bool is_too_large = text.len >= BACKUP_BYTES_MAX;
-	pk_buf_release(&text);
-	pk_buf_release(&data);
 	if (is_too_large)
 		return pk_err_set(
 			err, PK_ELIMIT,
@@ -44,7 +42,7 @@ static int format_export(struct zk_tree_copy *snapshot, json_t *state, struct pk
 static int read_as_client(struct zks *session, json_t *state, struct pk_err *err)
 {
 	struct zk_tree_copy *snapshot = NULL;
-	char *where = NULL;
+	pk_text_auto_t *where = NULL;
 
 	cli_note("Warning: the backup will lack the znodes' " ZNODES_EXPORT_LACKS ", because %s.",
 		 err->text);
@@ -58,7 +56,6 @@ static int read_as_client(struct zks *session, json_t *state, struct pk_err *err
 
 	cli_progress_end();
 	zk_tree_copy_free(snapshot);
-	free(where);
 	return rc;
 }
 

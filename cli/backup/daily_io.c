@@ -80,14 +80,13 @@ static void remove_oldest(size_t kept, const char *today)
 
 static int save(struct remote *r, const char *path, size_t kept)
 {
-	struct pk_buf passphrase = PK_BUF_INIT;
+	pk_buf_auto_t passphrase = PK_BUF_INIT;
 	json_auto_t *state = NULL;
 	bool saved = pk_dir_make(DAILY_BACKUPS_DIR, 0700, &r->err) == 0 &&
 		     pk_file_replace(ATTEMPT_FILE, pk_bytes_str(""), 0600, false, &r->err) == 0 &&
 		     read_passphrase(&passphrase, &r->err) == 0 && take_what_fits(r, &state) == 0 &&
 		     backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err) == 0;
 
-	pk_buf_release(&passphrase);
 	if (!saved)
 		return r->err.code;
 	remove_oldest(kept, path);
@@ -137,12 +136,12 @@ static int fetch_file(struct remote *r, const char *node, const char *day, struc
 	int rc = 0;
 
 	for (size_t had = SIZE_MAX; rc == 0 && had != file->len && file->len < BACKUP_BYTES_MAX;) {
-		char *target = pk_asprintf("/v1/backups/file?day=%s&offset=%zu", day, file->len);
+		pk_text_auto_t *target = pk_asprintf("/v1/backups/file?day=%s&offset=%zu", day,
+						     file->len);
 
 		had = file->len;
 		cli_progress("%zu MiB", had >> 20);
 		rc = node_ask(r, node, (struct node_request){ .target = target }, file);
-		free(target);
 	}
 	cli_progress_end();
 	return rc;
@@ -151,7 +150,7 @@ static int fetch_file(struct remote *r, const char *node, const char *day, struc
 /* Returns the owned state of the day that is asked for, or NULL with r->err. */
 static json_t *fetch_state(struct remote *r, const char *node)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = node_ask(r, node, (struct node_request){ .target = "/v1/backups" }, &text);
 	json_auto_t *list = value_parse(pk_buf_bytes(&text), NULL);
 	const json_t *days = value_at(list, "days");
@@ -168,14 +167,13 @@ static json_t *fetch_state(struct remote *r, const char *node)
 		state = backup_open(pk_buf_bytes(&text),
 				    pk_bytes_str(value_str(list, "passphrase")), &r->err);
 	}
-	pk_buf_release(&text);
 	return state;
 }
 
 int cmd_node_backup(struct remote *r)
 {
 	const char *path = r->cli->args.items[1];
-	struct pk_buf passphrase = PK_BUF_INIT;
+	pk_buf_auto_t passphrase = PK_BUF_INIT;
 	json_auto_t *state = backup_check_target(path, &r->err) == 0
 				     ? fetch_state(r, r->cli->args.items[0])
 				     : NULL;
@@ -185,6 +183,5 @@ int cmd_node_backup(struct remote *r)
 		rc = backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err);
 	if (rc == 0)
 		cli_say("Saved the state as of %s to %s.", value_str(state, "time"), path);
-	pk_buf_release(&passphrase);
 	return rc;
 }

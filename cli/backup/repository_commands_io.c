@@ -278,10 +278,10 @@ static json_t *named_snapshots(const json_t *state)
 					 json_object_size(instance.at) == 1;
 
 			json_object_foreach (instance.at, path, snapshot) {
-				char *name = pk_asprintf("%s:%s:%zu", id, path, instance.index + 1);
+				pk_text_auto_t *name = pk_asprintf("%s:%s:%zu", id, path,
+								   instance.index + 1);
 
 				json_object_set(all, is_single ? id : name, snapshot);
-				free(name);
 			}
 		}
 	}
@@ -307,14 +307,13 @@ static int write_archive(struct reading *x, const char *word)
 static int export_volume(struct reading *x)
 {
 	const char *word = x->r->cli->args.items[1], *name = word + (*word == '/');
-	char *id = pk_asprintf("/%.*s", (int)strcspn(name, ":"), name);
+	pk_text_auto_t *id = pk_asprintf("/%.*s", (int)strcspn(name, ":"), name);
 	int rc = load_wished(x, NULL);
 
 	while (rc == 0 && !pk_strs_has(&x->chosen->saved, id) && next_to_try(x, id) != NULL)
 		rc = load(x, next_to_try(x, id));
 	if (rc == 0 && pk_strs_has(&x->chosen->saved, id))
 		cli_note("exporting the data that %s had at %s", id, value_str(x->state, "time"));
-	free(id);
 	return rc == 0 ? write_archive(x, word) : rc;
 }
 

@@ -63,11 +63,10 @@ static bool says_missing(const char *text)
 /* PK_ENOENT: restic cannot read a repository there. */
 static int read_id(const struct restic *x, json_t **id)
 {
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	int rc = restic_run(x, RESTIC_ARGS("cat", "--no-lock", "config"), &output);
 	json_auto_t *config = value_parse(pk_buf_bytes(&output), NULL);
 
-	pk_buf_release(&output);
 	if (rc == 0 && (*id = value_string(value_text(config, "id"))) == NULL)
 		return pk_err_set(&x->r->err, PK_EPROTO, "restic did not name the repository's id");
 	if (rc != 0)
@@ -106,11 +105,11 @@ int repository_open(const struct restic *x, bool is_new, json_t **id)
 /* restic takes a lock of another machine for stale only after half an hour, and cannot remove a single one. */
 int repository_free_from(const struct restic *x, const json_t *machines)
 {
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	int rc = json_array_size(machines) > 0
 			 ? restic_run(x, RESTIC_ARGS("list", "--no-lock", "locks"), &output)
 			 : 0;
-	struct pk_strs ids = pk_strs_split(pk_buf_str(&output), "\n");
+	pk_strs_auto_t ids = pk_strs_split(pk_buf_str(&output), "\n");
 	bool are_all_theirs = ids.count > 0;
 
 	for (size_t k = 0; rc == 0 && are_all_theirs && k < ids.count; k++) {
@@ -120,8 +119,6 @@ int repository_free_from(const struct restic *x, const json_t *machines)
 
 		are_all_theirs = value_lists(machines, value_str(lock, "hostname"));
 	}
-	pk_strs_release(&ids);
-	pk_buf_release(&output);
 	return rc == 0 && are_all_theirs
 		       ? restic_run(x, RESTIC_ARGS("unlock", "--remove-all"), NULL)
 		       : rc;
@@ -150,13 +147,12 @@ static int save(const struct restic *x, const json_t *words, restic_stream_f *st
 		const void *arg, json_t **snapshot)
 {
 	const char **args = args_of(words);
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	int rc = restic_feed(x, args, stream, arg, &output);
 
 	if (rc == 0 && (*snapshot = restic_last_member(pk_buf_str(&output), "snapshot_id")) == NULL)
 		rc = pk_err_set(&x->r->err, PK_EPROTO,
 				"restic did not name the snapshot that it has made");
-	pk_buf_release(&output);
 	free(args);
 	return rc;
 }
@@ -196,7 +192,7 @@ int repository_save_state(const struct restic *x, const json_t *state, const jso
 	json_auto_t *words = saving_words(state, STATE_FILE,
 					  backup_state_is_partial(state) ? "partial,listed"
 									 : "complete,listed");
-	struct pk_buf file = PK_BUF_INIT;
+	pk_buf_auto_t file = PK_BUF_INIT;
 	json_auto_t *snapshot = NULL;
 
 	if (value_at(state, "znodes") != NULL || value_flag(state, "has_no_znodes"))
@@ -211,7 +207,6 @@ int repository_save_state(const struct restic *x, const json_t *state, const jso
 	int rc = backup_seal(state, passphrase_of(x), BACKUP_COST, &file, &x->r->err);
 	if (rc == 0)
 		rc = save(x, words, write_buffer, &file, &snapshot);
-	pk_buf_release(&file);
 	return rc;
 }
 
@@ -219,12 +214,11 @@ int repository_save_state(const struct restic *x, const json_t *state, const jso
 
 static int list_snapshots(const struct restic *x, json_t **snapshots)
 {
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	int rc = restic_run(x, RESTIC_ARGS("snapshots", "--no-lock", "--json"), &output);
 
 	if (rc == 0 && (*snapshots = value_parse(pk_buf_bytes(&output), &x->r->err)) == NULL)
 		rc = pk_err_wrap(&x->r->err, "restic's list of snapshots");
-	pk_buf_release(&output);
 	return rc;
 }
 
@@ -303,7 +297,7 @@ static void list_services(const json_t *state, struct backup_entry *b)
 
 json_t *repository_load_state(const struct restic *x, struct backup_entry *backup)
 {
-	struct pk_buf file = PK_BUF_INIT;
+	pk_buf_auto_t file = PK_BUF_INIT;
 	json_t *state = NULL;
 
 	cli_progress("reading the backup of %s", stamp_time(backup->time_ms).text);
@@ -311,7 +305,6 @@ json_t *repository_load_state(const struct restic *x, struct backup_entry *backu
 	    0)
 		state = backup_open(pk_buf_bytes(&file), passphrase_of(x), &x->r->err);
 	cli_progress_end();
-	pk_buf_release(&file);
 	backup_convert(state);
 	if (state == NULL)
 		pk_err_wrap(&x->r->err, "the backup %s", backup->id);
@@ -377,7 +370,8 @@ static void set_reserve(const struct restic *x, bool is_held)
 {
 	if (*value_str(x->settings, "repository") != '/')
 		return;
-	char *path = pk_asprintf("%s/paddock-reserve", value_str(x->settings, "repository"));
+	pk_text_auto_t *path = pk_asprintf("%s/paddock-reserve",
+					   value_str(x->settings, "repository"));
 
 	pk_ignore(unlink(path), "it may not exist");
 	commit_deletions(value_str(x->settings, "repository"));
@@ -386,7 +380,6 @@ static void set_reserve(const struct restic *x, bool is_held)
 		pk_ignore(posix_fallocate(fd, 0, RESERVE_BYTES), "a part of it helps too");
 		close(fd);
 	}
-	free(path);
 }
 
 /* Returns an owned set: the times of the backups that stay. */

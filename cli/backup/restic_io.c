@@ -10,7 +10,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/system/outside.h"
-#include "base/text.h"
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/backup_state_io.h"
 #include "cli/backup/s3_credentials.h"
@@ -41,7 +40,7 @@ static int check_repository(const char *name, struct pk_err *err)
 static json_t *read_credentials(struct remote *r)
 {
 	const char *path = r->cli->set.s3_credentials;
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	json_t *s3 = NULL;
 
 	for (const char *const *name = s3_variables; path == NULL && *name != NULL; name++)
@@ -52,14 +51,13 @@ static json_t *read_credentials(struct remote *r)
 		pk_err_wrap(&r->err, "%s",
 			    path != NULL ? path
 					 : "give --s3-credentials FILE, or set the variables");
-	pk_buf_release(&text);
 	return s3;
 }
 
 json_t *restic_settings_read(struct remote *r, bool is_new)
 {
 	const char *name = r->cli->args.items[0];
-	struct pk_buf passphrase = PK_BUF_INIT;
+	pk_buf_auto_t passphrase = PK_BUF_INIT;
 	json_auto_t *s3 = NULL;
 	json_t *settings = NULL;
 
@@ -74,7 +72,6 @@ json_t *restic_settings_read(struct remote *r, bool is_new)
 				       pk_buf_str(&passphrase), "s3", s3)) == NULL)
 		pk_err_set(&r->err, PK_EINVAL,
 			   "the repository's name and its passphrase must be UTF-8");
-	pk_buf_release(&passphrase);
 	return settings;
 }
 
@@ -127,11 +124,10 @@ static void on_end(void *owner, int64_t exit_status, int term_signal)
 
 static void add_variable(struct pk_strs *all, const char *name, const char *value)
 {
-	char *both = value != NULL ? pk_asprintf("%s=%s", name, value) : NULL;
+	pk_text_auto_t *both = value != NULL ? pk_asprintf("%s=%s", name, value) : NULL;
 
 	if (both != NULL)
 		pk_strs_add(all, pk_bytes_str(both));
-	free(both);
 }
 
 static struct pk_strs environment_of(const json_t *settings)
@@ -170,7 +166,7 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 		return pk_err_sys(err, errno, "memfd_create");
 	if (check_stop(x) != 0 || check_repository(value_str(x->settings, "repository"), err) != 0)
 		return err->code;
-	struct pk_strs words = pk_strs_split("restic --no-cache --quiet", " "),
+	pk_strs_auto_t words = pk_strs_split("restic --no-cache --quiet", " "),
 		       variables = environment_of(x->settings);
 	for (; *args != NULL; args++)
 		pk_strs_add(&words, pk_bytes_str(*args));
@@ -188,8 +184,6 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 	}
 	free(argv);
 	free(env);
-	pk_strs_release(&words);
-	pk_strs_release(&variables);
 	if (c->proc == NULL && err->code == PK_ENOENT)
 		return pk_err_set(err, PK_ENOENT,
 				  "this machine lacks the program restic: run %s install restic",
@@ -199,16 +193,14 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 
 static int read_memory_file(int fd, struct pk_buf *out, struct pk_err *err)
 {
-	char *path = pk_asprintf("/proc/self/fd/%d", fd);
-	int rc = pk_file_read(path, BACKUP_BYTES_MAX, out, err);
+	pk_text_auto_t *path = pk_asprintf("/proc/self/fd/%d", fd);
 
-	free(path);
-	return rc;
+	return pk_file_read(path, BACKUP_BYTES_MAX, out, err);
 }
 
 json_t *restic_last_member(const char *output, const char *name)
 {
-	struct pk_strs lines = pk_strs_split(output, "\n");
+	pk_strs_auto_t lines = pk_strs_split(output, "\n");
 	json_t *member = NULL;
 
 	for (size_t i = lines.count; member == NULL && i-- > 0;) {
@@ -216,14 +208,13 @@ json_t *restic_last_member(const char *output, const char *name)
 
 		member = value_string(value_text(line, name));
 	}
-	pk_strs_release(&lines);
 	return member;
 }
 
 /* restic's own complaint explains more than the broken pipe that follows from it. */
 static int explain_failure(const struct call *c, int rc, struct pk_err *err)
 {
-	struct pk_buf said = PK_BUF_INIT;
+	pk_buf_auto_t said = PK_BUF_INIT;
 
 	pk_ignore(read_memory_file(c->errors, &said, NULL),
 		  "the failure is reported without its text");
@@ -247,7 +238,6 @@ static int explain_failure(const struct call *c, int rc, struct pk_err *err)
 		rc = pk_err_set(
 			err, PK_EIO,
 			"restic has ended without a message; it may have run out of memory");
-	pk_buf_release(&said);
 	return rc;
 }
 

@@ -7,7 +7,6 @@
 
 #include <string.h>
 
-#include "base/encode.h"
 #include "base/mem.h"
 #include "cli/backup/backup_znodes_io.h"
 #include "cli/backup/restore_unit.h"
@@ -162,7 +161,7 @@ static int restore_jobs(struct restore *job)
 
 static int check_cluster(struct restore *job)
 {
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 	struct remote *r = job->r;
 	bool replace = r->cli->set.replace_state;
 	int rc = backup_state_read(r, &job->present);
@@ -174,7 +173,6 @@ static int check_cluster(struct restore *job)
 				"interrupted restore, or to replace its apps and users, add "
 				"--replace. --only restores one app or project",
 				pk_buf_str(&summary));
-	pk_buf_release(&summary);
 	return rc == 0 ? backup_znodes_check(r, job->state, replace) : rc;
 }
 
@@ -207,7 +205,7 @@ static int take_steps(struct restore *job)
 static void conclude(const struct restore *job)
 {
 	json_auto_t *rest = json_copy((json_t *)job->state);
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 
 	json_object_del(rest, "volumes");
 	backup_state_describe(rest, &summary);
@@ -221,7 +219,6 @@ static void conclude(const struct restore *job)
 		value_at(job->state, "groups") != NULL
 			? " paddock app list shows the services as they start."
 			: "");
-	pk_buf_release(&summary);
 	if (job->repository != NULL)
 		cli_say("A restore does not bring back the schedule of backups: see paddock "
 			"backups status.");
@@ -230,14 +227,13 @@ static void conclude(const struct restore *job)
 static int print_definition(const struct restore *job, const char *word)
 {
 	json_auto_t *services = backup_state_services(job->state);
-	char *id = pk_asprintf("/%s", word + (*word == '/'));
+	pk_text_auto_t *id = pk_asprintf("/%s", word + (*word == '/'));
 	const json_t *found = doc_find(value_at(job->state, "metronome"), "id", word);
 
 	if (found == NULL)
 		found = doc_find(value_at(job->state, "chronos"), "name", word);
 	if (found == NULL)
 		found = json_object_get(services, id);
-	free(id);
 	if (found == NULL)
 		return pk_err_set(&job->r->err, PK_ENOENT, "the backup has no app, pod or job %s",
 				  word);
@@ -334,10 +330,9 @@ struct pk_strs restore_only_ids(const struct cli *c)
 	struct pk_strs ids = PK_STRS_INIT;
 
 	for (size_t i = 0; i < c->set.restore_only.count; i++) {
-		char *id = render_absolute_id("", c->set.restore_only.items[i]);
+		pk_text_auto_t *id = render_absolute_id("", c->set.restore_only.items[i]);
 
 		pk_strs_add(&ids, pk_bytes_str(id));
-		free(id);
 	}
 	return ids;
 }

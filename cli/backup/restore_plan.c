@@ -177,12 +177,10 @@ enum restore_action restore_action_of(struct restore_service s)
 /* The volumes may have passed to another app since the backup. */
 static bool has_data(const struct restore_facts *f, const json_t *holder)
 {
-	char *set = backup_set_name(holder);
-	bool has = pk_strs_has(f->with_data, set) ||
-		   (!backup_is_set(holder) && pk_strs_has(f->with_data, value_str(holder, "id")));
+	pk_text_auto_t *set = backup_set_name(holder);
 
-	free(set);
-	return has;
+	return pk_strs_has(f->with_data, set) ||
+	       (!backup_is_set(holder) && pk_strs_has(f->with_data, value_str(holder, "id")));
 }
 
 static enum restore_action action_for(const struct restore_facts *f, const json_t *service)

@@ -89,7 +89,7 @@ static void say_secret(const struct secret_step *step)
 int restore_preview(struct restore *job)
 {
 	json_auto_t *members = backup_state_members(job->state);
-	struct pk_strs with_data = PK_STRS_INIT;
+	pk_strs_auto_t with_data = PK_STRS_INIT;
 	const struct restore_plan *p = &job->plan;
 
 	if (value_at(job->present, "groups") != NULL &&
@@ -97,7 +97,6 @@ int restore_preview(struct restore *job)
 		return job->r->err.code;
 	job->plan = restore_plan_make(&(struct restore_facts){
 		job->state, job->present, &job->only, &with_data, job->repository != NULL });
-	pk_strs_release(&with_data);
 	for (size_t i = 0; i < p->service_count; i++) {
 		say_service(job, &p->services[i]);
 		if (p->services[i].action == RESTORE_REPLACE_DATA &&
@@ -114,12 +113,11 @@ int restore_preview(struct restore *job)
 
 int restore_confirm(struct remote *r)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 	bool agrees = r->cli->set.restore_yes ||
 		      (isatty(STDIN_FILENO) && terminal_ask("Go on? [y/N] ", &line) &&
 		       strspn(pk_buf_str(&line), "yY") > 0);
 
-	pk_buf_release(&line);
 	return agrees ? 0
 		      : pk_err_set(&r->err, PK_ESTATE, "nothing was changed; confirm with --yes");
 }

@@ -43,7 +43,7 @@ static int read_volume(const struct restic *x, const void *volume, int fd)
 /* The user has not agreed to the loss of data that did not exist at the preview. */
 static int check_still_empty(struct restore *job, const json_t *unit)
 {
-	struct pk_strs with_data = PK_STRS_INIT;
+	pk_strs_auto_t with_data = PK_STRS_INIT;
 	int rc = service_volumes_owners(job->r, &with_data);
 	const char *set;
 	json_t *id;
@@ -54,7 +54,6 @@ static int check_still_empty(struct restore *job, const json_t *unit)
 			rc = pk_err_set(&job->r->err, PK_ESTATE,
 					"somebody has deployed %s meanwhile",
 					json_string_value(id));
-	pk_strs_release(&with_data);
 	return rc;
 }
 

@@ -1,5 +1,4 @@
 /* Groups, apps and pods in a restore. Each gets a deployment (marathon/deployments/restore.h), or is part of a unit. */
-#include "base/mem.h"
 #include "cli/apps/release_io.h"
 #include "cli/backup/restore_io.h"
 #include "cli/backup/restore_unit.h"
@@ -246,7 +245,7 @@ int restore_try_services(struct restore *job)
 int restore_verify(struct restore *job, const char *name)
 {
 	json_auto_t *services = backup_state_services(job->state);
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 
 	if (value_at(job->state, "documents") != NULL) {
 		backup_state_describe(job->state, &summary);
@@ -256,7 +255,6 @@ int restore_verify(struct restore *job, const char *name)
 	}
 	cli_say("%s is whole. It has %s, as of %s.", name, pk_buf_str(&summary),
 		value_str(job->state, "time"));
-	pk_buf_release(&summary);
 	if (restore_try_services(job) != 0)
 		return job->r->err.code;
 	if (json_object_size(services) > 0)

@@ -52,7 +52,7 @@ static void add_member(const struct restore_scope *s, json_t *unit, json_t *memb
 {
 	const char *id = value_str(member, "id");
 	bool is_kept = backup_is_set(member) && !value_flag(member, "shared");
-	char *set = backup_set_name(member);
+	pk_text_auto_t *set = backup_set_name(member);
 
 	json_object_set(value_at(unit, "members"), id, member);
 	add_secrets(s, unit, member);
@@ -77,7 +77,6 @@ static void add_member(const struct restore_scope *s, json_t *unit, json_t *memb
 					 "disks", is_kept ? value_at(member, "disks") : NULL,
 					 "role", is_kept ? value_at(member, "role") : NULL));
 	}
-	free(set);
 }
 
 /* Returns the owned group of the shared volume that the member is, or that it mounts from the backup; or NULL. */

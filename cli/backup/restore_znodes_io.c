@@ -1,5 +1,6 @@
 /* Restores znodes. A plan is made from the tree as it is now, so a repeated restore sends only what is still missing. */
 #include "api/stamp.h"
+#include "base/mem.h"
 #include "cli/backup/backup_session_io.h"
 #include "cli/backup/backup_state.h"
 #include "cli/backup/backup_znodes_io.h"
@@ -24,15 +25,14 @@ struct restoration {
 /* Sends the items of one request, from step *next on. The store first raises its epoch above that of `zxid`. */
 static int send_steps(struct restoration *job, int64_t zxid, size_t *next)
 {
-	struct pk_buf request = PK_BUF_INIT;
+	pk_buf_auto_t request = PK_BUF_INIT;
 	struct pk_bytes status;
 
 	zk_wr_long(&request, zxid);
 	*next = znode_plan_encode(&job->plan, *next, &request);
-	int rc = zk_control_ask(&job->store.control, ZK_MOVE_RESTORE, pk_buf_bytes(&request),
-				&status, &job->r->err);
-	pk_buf_release(&request);
-	return rc;
+
+	return zk_control_ask(&job->store.control, ZK_MOVE_RESTORE, pk_buf_bytes(&request), &status,
+			      &job->r->err);
 }
 
 /* Ordinary requests can restore all that an export has, but cannot set a counter. */
@@ -50,15 +50,14 @@ static bool suits_client(const struct restoration *job)
 static int make_plan(struct restoration *job)
 {
 	const struct cli_settings *set = &job->r->cli->set;
-	char *path = zks_path(job->r->cli, set->restore_path != NULL ? set->restore_path : "/");
+	pk_text_auto_t *path = zks_path(job->r->cli,
+					set->restore_path != NULL ? set->restore_path : "/");
 	const struct znode_wish wish = { path, set->restore_prune, (int32_t)set->restore_advance };
-	int rc = path != NULL ? znode_plan_make(&job->plan, &job->saved, &job->present, &wish,
-						&job->r->err)
-			      : pk_err_set(&job->r->err, PK_EINVAL,
-					   "--path: want a znode such as /kafka");
 
-	free(path);
-	return rc;
+	return path != NULL
+		       ? znode_plan_make(&job->plan, &job->saved, &job->present, &wish,
+					 &job->r->err)
+		       : pk_err_set(&job->r->err, PK_EINVAL, "--path: want a znode such as /kafka");
 }
 
 static int refuse_without_znodes(struct remote *r, const json_t *state)
@@ -237,7 +236,7 @@ int backup_znodes_write(struct remote *r, const json_t *state)
 int backup_znodes_restore_all(struct remote *r, const json_t *state)
 {
 	const struct cli_settings *set = &r->cli->set;
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 
 	if (value_at(state, "znodes") == NULL)
 		return refuse_without_znodes(r, state);
@@ -255,7 +254,6 @@ int backup_znodes_restore_all(struct remote *r, const json_t *state)
 		value_at(state, "documents") != NULL
 			? " The rest of the backup needs a gateway, and no --server."
 			: "");
-	pk_buf_release(&summary);
 	return 0;
 }
 

@@ -63,8 +63,8 @@ json_t *s3_credentials_parse(struct pk_bytes text, struct pk_err *err)
 {
 	if (pk_text_unmark(&text, err) != 0)
 		return NULL;
-	char *copy = pk_strndup(text.len > 0 ? (const char *)text.data : "", text.len);
-	struct pk_strs lines = pk_strs_split(copy, "\r\n");
+	pk_text_auto_t *copy = pk_strndup(text.len > 0 ? (const char *)text.data : "", text.len);
+	pk_strs_auto_t lines = pk_strs_split(copy, "\r\n");
 	json_auto_t *all = json_object();
 	int rc = 0;
 
@@ -73,7 +73,5 @@ json_t *s3_credentials_parse(struct pk_bytes text, struct pk_err *err)
 	for (size_t i = 0; rc == 0 && i < REQUIRED_VARIABLES; i++)
 		if (*value_str(all, s3_variables[i]) == '\0')
 			rc = pk_err_set(err, PK_EINVAL, "%s is missing", s3_variables[i]);
-	pk_strs_release(&lines);
-	free(copy);
 	return rc == 0 ? json_incref(all) : NULL;
 }

@@ -236,7 +236,7 @@ static int copy_at_rest(struct scheduled_run *run, const json_t *holder, const c
 		return pk_err_set(&r->err, PK_ESTATE, "the scheduler is older than this command");
 	if (begin_hold(run, set, &hold) != 0)
 		return r->err.code;
-	char *target = pk_asprintf(HOLDS "/%s", value_str(hold, "id"));
+	pk_text_auto_t *target = pk_asprintf(HOLDS "/%s", value_str(hold, "id"));
 	struct lease *lease = lease_new(r, target, NULL, NULL, NULL);
 
 	if (stops) {
@@ -255,7 +255,6 @@ static int copy_at_rest(struct scheduled_run *run, const json_t *holder, const c
 	pk_ignore(backup_send(r, "DELETE", target, NULL, NULL),
 		  "the hold also ends with its lease");
 	pk_ignore(scheduled_run_report(run, ""), "the next report tells whether the claim is lost");
-	free(target);
 	r->err = failure;
 	return rc;
 }

@@ -29,7 +29,7 @@ static int read_status(struct remote *r, json_t **status)
 
 static void print_schedule(const json_t *status, const json_t *schedule)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	const char *period;
 	json_t *count;
 
@@ -53,7 +53,6 @@ static void print_schedule(const json_t *status, const json_t *schedule)
 	if (value_flag(status, "running") && value_at(status, "run") != NULL)
 		cli_say("running     on %s, since %s", value_str(status, "run.machine"),
 			stamp_time(value_int(status, "run.beganAt")).text);
-	pk_buf_release(&text);
 }
 
 static void print_services(const json_t *status)
@@ -98,7 +97,7 @@ int cmd_backups_status(struct remote *r)
 /* The gateway checks the names of the periods. */
 static int read_keep(const char *text, json_t *keep, struct pk_err *err)
 {
-	struct pk_strs rules = pk_strs_split(text, ", ");
+	pk_strs_auto_t rules = pk_strs_split(text, ", ");
 	bool valid = rules.count > 0;
 
 	for (size_t i = 0; valid && i < rules.count; i++) {
@@ -109,7 +108,6 @@ static int read_keep(const char *text, json_t *keep, struct pk_err *err)
 				0 &&
 			end != number && *end == '\0';
 	}
-	pk_strs_release(&rules);
 	return valid ? 0
 		     : pk_err_set(err, PK_EINVAL, "--keep %s: write it like daily=7,weekly=4",
 				  text);
@@ -117,10 +115,9 @@ static int read_keep(const char *text, json_t *keep, struct pk_err *err)
 
 static void add_id(json_t *schedule, const char *list, const char *typed)
 {
-	char *id = project_path("/", typed);
+	pk_text_auto_t *id = project_path("/", typed);
 
 	json_array_append_new(value_ensure(schedule, list, json_array()), value_string(id));
-	free(id);
 }
 
 static int read_options(const struct cli_settings *set, json_t *schedule, struct pk_err *err)
@@ -265,11 +262,9 @@ static bool may_take_run(const json_t *status)
 	const char *name = value_str(status, "schedule.repository");
 	bool needs_config = value_at(status, "schedule.repositoryId") != NULL &&
 			    net_wall_ms() < value_int(status, "nextAt") + DEFER_MS;
-	char *path = pk_asprintf("%s%s", name, needs_config ? "/config" : "");
-	bool may = *name != '/' || access(path, F_OK) == 0;
+	pk_text_auto_t *path = pk_asprintf("%s%s", name, needs_config ? "/config" : "");
 
-	free(path);
-	return may;
+	return *name != '/' || access(path, F_OK) == 0;
 }
 
 static int run_what_is_due(struct remote *r, const char *machine, const json_t *status)

@@ -189,7 +189,7 @@ static int report_end(struct scheduled_run *run, int rc)
 {
 	json_auto_t *report = report_new(run);
 	const struct pk_err failure = run->r->err;
-	struct pk_buf summary = PK_BUF_INIT;
+	pk_buf_auto_t summary = PK_BUF_INIT;
 
 	json_object_update_new(report,
 			       json_pack("{sb sO so*}", "ended", true, "stopped", run->stopped,
@@ -200,7 +200,6 @@ static int report_end(struct scheduled_run *run, int rc)
 	backup_state_describe(run->state, &summary);
 	cli_say("Saved %s, and the users, to %s.", pk_buf_str(&summary),
 		value_str(run->restic.settings, "repository"));
-	pk_buf_release(&summary);
 	return reported == 0 && backup_state_is_partial(run->state) ? fail_for_unsaved(run)
 								    : reported;
 }

@@ -85,7 +85,7 @@ static int plan_saved(struct znode_plan *plan, const struct znodes *saved,
 		      const struct znodes *present, const struct znode_wish *wish,
 		      struct pk_err *err)
 {
-	char *quota = pk_asprintf(ZNODES_QUOTAS "%s", wish->path);
+	pk_text_auto_t *quota = pk_asprintf(ZNODES_QUOTAS "%s", wish->path);
 	bool has_quota = znodes_find(saved, pk_bytes_str(quota)) != NULL;
 	int rc = 0;
 
@@ -112,7 +112,6 @@ static int plan_saved(struct znode_plan *plan, const struct znodes *saved,
 					"%.*s is ephemeral now: stop the client that owns it",
 					(int)path.len, path.data);
 	}
-	free(quota);
 	return rc;
 }
 

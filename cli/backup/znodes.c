@@ -97,11 +97,10 @@ static json_t *table_get(const json_t *table, int64_t key)
 
 static void add_acl(struct znodes *z, int64_t index, struct zk_acls list)
 {
-	struct pk_buf encoded = PK_BUF_INIT;
+	pk_buf_auto_t encoded = PK_BUF_INIT;
 
 	zk_wr_acls(&encoded, list);
 	table_put(&z->acls, index, json_stringn_nocheck((const char *)encoded.data, encoded.len));
-	pk_buf_release(&encoded);
 }
 
 static int add_node(struct znodes *z, const struct zk_snapshot_node *node, struct pk_err *err)
@@ -152,7 +151,7 @@ int znodes_add_dump(struct znodes *z, struct pk_bytes piece, struct pk_err *err)
 /* The znode counts as created at the moment of the export. */
 static int add_line(struct znodes *z, const json_t *line, int64_t time_ms, struct pk_err *err)
 {
-	struct pk_buf data = PK_BUF_INIT, entries = PK_BUF_INIT;
+	pk_buf_auto_t data = PK_BUF_INIT, entries = PK_BUF_INIT;
 	struct zk_restore_item item = { .action = ZK_RESTORE_PUT,
 					.node = { .path = pk_bytes_str(value_str(line, "path")),
 						  .czxid = z->zxid,
@@ -169,8 +168,6 @@ static int add_line(struct znodes *z, const json_t *line, int64_t time_ms, struc
 	item.node.data = pk_bytes(pk_buf_str(&data), data.len);
 	if (rc == 0)
 		zk_restore_encode(&z->items, &item);
-	pk_buf_release(&data);
-	pk_buf_release(&entries);
 	return rc;
 }
 
@@ -241,7 +238,7 @@ int znodes_load(struct znodes *z, const json_t *member, struct pk_err *err)
 
 json_t *znodes_save(const struct znodes *z)
 {
-	struct pk_buf items = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t items = PK_BUF_INIT, text = PK_BUF_INIT;
 	json_t *tops = json_array();
 	json_int_t count = 0;
 
@@ -257,9 +254,7 @@ json_t *znodes_save(const struct znodes *z)
 					      json_stringn((const char *)path.data, path.len));
 	}
 	pk_base64_encode(pk_buf_bytes(&items), &text);
-	pk_buf_release(&items);
-	json_t *member = json_pack("{sI so sI ss}", "count", count, "tops", tops, "zxid",
-				   (json_int_t)z->zxid, "items", pk_buf_str(&text));
-	pk_buf_release(&text);
-	return member;
+
+	return json_pack("{sI so sI ss}", "count", count, "tops", tops, "zxid", (json_int_t)z->zxid,
+			 "items", pk_buf_str(&text));
 }

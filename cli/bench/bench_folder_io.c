@@ -81,7 +81,7 @@ static int32_t sweep_above(struct zks *z, const char *path, int64_t since)
 	int32_t err = ZK_OK;
 
 	for (; err == ZK_OK && !zk_path_is_root(up); up = zk_path_parent(up)) {
-		struct zks_answer a = ZKS_ANSWER_INIT;
+		zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 		zkc_exists(zks_client(z), up, ZKC_NO_WATCH, zks_answer_take, &a);
 		err = zks_wait(z, &a);
@@ -92,7 +92,6 @@ static int32_t sweep_above(struct zks *z, const char *path, int64_t since)
 			zkc_delete(zks_client(z), up, ZK_VERSION_ANY, zks_answer_take, &a);
 			err = zks_wait(z, &a);
 		}
-		zks_answer_release(&a);
 	}
 	return err == ZK_ENONODE || err == ZK_ENOTEMPTY ? ZK_OK : err;
 }
@@ -102,7 +101,7 @@ static int32_t sweep_above(struct zks *z, const char *path, int64_t since)
 /* Returns whether no process works in the folder any more. now_ms is the server's time. */
 static bool is_left(struct zks *z, const char *path, const struct tag *own, int64_t now_ms)
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
 	struct tag tag = { 0 };
 
 	zkc_get(zks_client(z), pk_bytes_str(path), ZKC_NO_WATCH, zks_answer_take, &a);
@@ -110,15 +109,13 @@ static bool is_left(struct zks *z, const char *path, const struct tag *own, int6
 	if (left && tag.numbering == own->numbering && strcmp(tag.proc.boot, own->proc.boot) == 0) {
 		left = !proc_alive(&tag.proc);
 	} else if (left) {
-		char *mark = pk_asprintf("%s" MARK, path);
+		pk_text_auto_t *mark = pk_asprintf("%s" MARK, path);
 
 		left = now_ms - a.stat.ctime > UNMARKED_MS;
 		a.done = false;
 		zkc_exists(zks_client(z), pk_bytes_str(mark), ZKC_NO_WATCH, zks_answer_take, &a);
 		left = zks_wait(z, &a) == ZK_ENONODE && left;
-		free(mark);
 	}
-	zks_answer_release(&a);
 	return left;
 }
 
@@ -151,8 +148,8 @@ int bench_folder_begin(struct bench_folder *f, const struct cli *cli, const char
 		       struct pk_err *err)
 {
 	struct zks *z = NULL;
-	struct zks_answer a = ZKS_ANSWER_INIT;
-	struct pk_buf text = PK_BUF_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct tag own = tag_own();
 
 	*f = (struct bench_folder){ .path = path, .cli = *cli };
@@ -177,8 +174,6 @@ int bench_folder_begin(struct bench_folder *f, const struct cli *cli, const char
 	if (refused == ZK_OK && strncmp(path, SHARED "/", strlen(SHARED) + 1) == 0)
 		refused = sweep_left(z, &own, path, a.stat.ctime);
 	int status = refused == ZK_OK ? CLI_OK : zks_refused(z, path, refused);
-	pk_buf_release(&text);
-	zks_answer_release(&a);
 	return zks_close(z, status) == CLI_OK ? 0 : said(err);
 }
 

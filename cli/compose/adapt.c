@@ -1,5 +1,6 @@
 #include "cli/compose/adapt.h"
 
+#include "base/mem.h"
 #include "cli/compose/capabilities.h"
 #include "cli/compose/service.h"
 #include "cli/compose/standard_devices.h"
@@ -119,11 +120,10 @@ static void allow_slow_answers(const struct adapted_service *s)
 {
 	if (value_count(s->keys, "x-paddock.host") == 0)
 		return;
-	char *key = pk_asprintf("HAPROXY_%zu_TIMEOUT",
-				value_count(s->definition, "container.portMappings") - 1);
+	pk_text_auto_t *key = pk_asprintf("HAPROXY_%zu_TIMEOUT",
+					  value_count(s->definition, "container.portMappings") - 1);
 
 	value_ensure(value_at(s->definition, "labels"), key, json_string("1h"));
-	free(key);
 }
 
 /* ---- the network ---- */
@@ -163,7 +163,7 @@ static json_t *find_neighbours(const struct adapted_service *s)
 /* Does the same as find_neighbours, but searches only once for all services that have the same networks. */
 static json_t *neighbours_of(const struct adapted_service *s)
 {
-	struct pk_buf networks = PK_BUF_INIT;
+	pk_buf_auto_t networks = PK_BUF_INIT;
 	const char *name;
 	json_t *ignored;
 
@@ -176,26 +176,24 @@ static json_t *neighbours_of(const struct adapted_service *s)
 		json_object_set_new(s->neighbours, pk_buf_str(&networks),
 				    paths != NULL ? paths : json_null());
 	}
-	pk_buf_release(&networks);
 	return json_is_array(paths) ? json_copy(paths) : NULL;
 }
 
 /* A job has its policy in a label of its network. */
 static void move_policy_to_label(const struct adapted_service *s)
 {
-	struct pk_buf list = PK_BUF_INIT;
+	pk_buf_auto_t list = PK_BUF_INIT;
 
 	DOC_EACH (source, value_at(s->definition, "networkPolicy.from")) {
-		char *path = project_path(s->release->group, json_string_value(source.at));
+		pk_text_auto_t *path = project_path(s->release->group,
+						    json_string_value(source.at));
 
 		pk_buf_printf(&list, "%s%s", source.index > 0 ? "," : "", path);
-		free(path);
 	}
 	if (json_object_del(s->definition, "networkPolicy") == 0)
 		json_object_set_new(json_array_get(value_at(s->definition, "run.networks"), 0),
 				    "labels",
 				    json_pack("{ss}", OVERLAY_LABEL_ALLOW_FROM, pk_buf_str(&list)));
-	pk_buf_release(&list);
 }
 
 /* Only x-paddock.allow can say who else is on an external network. */

@@ -105,7 +105,7 @@ static void complete_port_check(const struct adapted_service *s)
 {
 	const json_t *check = check_of(s->definition);
 	json_auto_t *ports = json_array();
-	struct pk_buf label = PK_BUF_INIT;
+	pk_buf_auto_t label = PK_BUF_INIT;
 
 	if (value_is(check, "protocol", "MESOS_TCP"))
 		add_declared(ports, s);
@@ -118,7 +118,6 @@ static void complete_port_check(const struct adapted_service *s)
 		pk_buf_printf(&label, "%s%d", port.index == 0 ? CONTAINER_LABEL_PORTS : ",",
 			      (int)json_integer_value(port.at));
 	adapt_add_label(s, json_string(pk_buf_str(&label)));
-	pk_buf_release(&label);
 	if (check != NULL)
 		return;
 	int first = (int)json_integer_value(json_array_get(ports, 0));

@@ -1,4 +1,5 @@
 /* Gathers the mounts for volume_plan.h, and refuses a release that would leave data behind. */
+#include "base/mem.h"
 #include "cli/compose/service.h"
 #include "cli/compose/volume_plan.h"
 
@@ -20,11 +21,10 @@ bool adapt_has_volumes(const json_t *app)
 /* Adds the clean form of PATH or PATH:OPTIONS to the set. */
 static void add_path(json_t *set, const char *text)
 {
-	char *path = pk_strndup(text, strcspn(text, ":")), *clean = project_path("/", path);
+	pk_text_auto_t *path = pk_strndup(text, strcspn(text, ":")),
+		       *clean = project_path("/", path);
 
 	value_set_add(set, clean);
-	free(path);
-	free(clean);
 }
 
 static void add_image_paths(json_t *set, const struct adapted_service *s)
@@ -75,11 +75,10 @@ void adapt_remove_temporary(const struct adapted_service *s, const char *path)
 
 	for (size_t i = json_array_size(parameters); i-- > 0;) {
 		const json_t *parameter = json_array_get(parameters, i);
-		char *clean = project_path("/", value_str(parameter, "value"));
+		pk_text_auto_t *clean = project_path("/", value_str(parameter, "value"));
 
 		if (value_is(parameter, "key", "volume") && strcmp(clean, path) == 0)
 			json_array_remove(parameters, i);
-		free(clean);
 	}
 }
 

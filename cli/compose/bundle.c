@@ -1,6 +1,7 @@
 #include "cli/compose/bundle.h"
 
 #include "base/base64.h"
+#include "base/mem.h"
 #include "framework/tasks/task_files.h"
 
 #define KEY_MARK "PRIVATE KEY-----"
@@ -29,20 +30,19 @@ static int add_entry(struct bundle *b, json_t *entry)
 static json_t *entry_of(const char *target, struct pk_buf *content)
 {
 	json_t *entry = json_pack("{so}", "path", value_string(target));
-	struct pk_buf encoded = PK_BUF_INIT;
+	pk_buf_auto_t encoded = PK_BUF_INIT;
 
 	if (strlen(pk_buf_str(content)) == content->len &&
 	    json_object_set_new(entry, "content", json_string(pk_buf_str(content))) == 0)
 		return entry;
 	pk_base64_encode(pk_buf_bytes(content), &encoded);
 	json_object_set_new(entry, "base64", json_string(pk_buf_str(&encoded)));
-	pk_buf_release(&encoded);
 	return entry;
 }
 
 static int add_file(struct bundle *b, const char *path, const char *target, bool is_program)
 {
-	struct pk_buf content = PK_BUF_INIT;
+	pk_buf_auto_t content = PK_BUF_INIT;
 	int rc = b->project->options->disk->load(path, TASK_FILES_BYTES_MAX, &content, &b->err);
 
 	if (rc == 0) {
@@ -51,7 +51,6 @@ static int add_file(struct bundle *b, const char *path, const char *target, bool
 		json_object_set_new(entry, "executable", is_program ? json_true() : NULL);
 		rc = add_entry(b, entry);
 	}
-	pk_buf_release(&content);
 	return rc;
 }
 
@@ -59,7 +58,7 @@ static int add_path(struct bundle *b, const char *path, const char *target, bool
 {
 	const struct project_disk *disk = b->project->options->disk;
 	enum path_kind kind = disk->kind(path);
-	struct pk_strs names = PK_STRS_INIT;
+	pk_strs_auto_t names = PK_STRS_INIT;
 
 	if (kind == PATH_LINKED_DIRECTORY && !is_top)
 		return pk_err_set(&b->err, PK_EINVAL, "%s is a link to a directory", path);
@@ -70,8 +69,8 @@ static int add_path(struct bundle *b, const char *path, const char *target, bool
 		rc = add_entry(
 			b, json_pack("{so sb}", "path", value_string(target), "directory", true));
 	for (size_t i = 0; rc == 0 && i < names.count; i++) {
-		char *from = project_path(path, names.items[i]),
-		     *to = pk_asprintf("%s/%s", target, names.items[i]);
+		pk_text_auto_t *from = project_path(path, names.items[i]),
+			       *to = pk_asprintf("%s/%s", target, names.items[i]);
 
 		if (strcmp(names.items[i], ".git") == 0 || strcmp(names.items[i], ".env") == 0)
 			project_note(
@@ -80,10 +79,7 @@ static int add_path(struct bundle *b, const char *path, const char *target, bool
 				project_relative(b->project, from));
 		else
 			rc = add_path(b, from, to, false);
-		free(from);
-		free(to);
 	}
-	pk_strs_release(&names);
 	return rc;
 }
 

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "base/mem.h"
 #include "cli/compose/keys.h"
 #include "cli/compose/variables.h"
 
@@ -109,10 +110,9 @@ static json_t *extended(struct source *s, const json_t *file, const char *name, 
 				"name a service that exists, and that does not extend this one");
 		return json_incref(own);
 	}
-	char *prefix = pk_asprintf(YAML_DOC_STEP "services" YAML_DOC_STEP "%s", name);
+	pk_text_auto_t *prefix = pk_asprintf(YAML_DOC_STEP "services" YAML_DOC_STEP "%s", name);
 	remove_tagged(s, prefix, base);
 	keys_merge(compose_service_keys, base, own);
-	free(prefix);
 	return base;
 }
 
@@ -159,7 +159,7 @@ static void merge_file(struct source *s, json_t *model, json_t *included)
 /* Returns the owned variables of an included project: its own env files, below those of the including project. */
 static json_t *included_variables(struct project *p, const json_t *inclusion, const char *directory)
 {
-	char *usual = project_path(directory, ".env");
+	pk_text_auto_t *usual = project_path(directory, ".env");
 	json_t *variables = json_object();
 
 	if (value_count(inclusion, "env_file") == 0 && project_has_file(p, usual))
@@ -169,7 +169,6 @@ static json_t *included_variables(struct project *p, const json_t *inclusion, co
 				    json_string_value(path.at), false, variables);
 	json_object_update(variables, p->variables);
 	project_count_value(p, variables);
-	free(usual);
 	return variables;
 }
 
@@ -185,7 +184,7 @@ static void read_inclusion(struct project *p, const json_t *inclusion, json_t *m
 		project_problem(p, place, "name the file to include under path");
 		return;
 	}
-	char *directory = given != NULL ? pk_strdup(given) : project_path(first, "..");
+	pk_text_auto_t *directory = given != NULL ? pk_strdup(given) : project_path(first, "..");
 	json_auto_t *variables = included_variables(p, inclusion, directory);
 
 	p->variables = variables;
@@ -210,7 +209,6 @@ static void read_inclusion(struct project *p, const json_t *inclusion, json_t *m
 	}
 	inherit_variables(p, value_at(model, "services"));
 	p->variables = outer_variables;
-	free(directory);
 }
 
 /* Adds what the file includes to the model. The file's own keys are then merged over that, as a later file's are. */
@@ -238,7 +236,7 @@ static void add_inclusions(struct project *p, const json_t *file, json_t *model,
 
 static void apply_profiles(struct project *p, json_t *services)
 {
-	struct pk_strs usual = pk_strs_split(value_str(p->variables, "COMPOSE_PROFILES"), ", ");
+	pk_strs_auto_t usual = pk_strs_split(value_str(p->variables, "COMPOSE_PROFILES"), ", ");
 	const struct pk_strs *active = p->options->profiles.count > 0 ? &p->options->profiles
 								      : &usual;
 	json_auto_t *known = json_pack("{sb}", "*", true);
@@ -264,7 +262,6 @@ static void apply_profiles(struct project *p, json_t *services)
 			project_problem(p, "--profile",
 					"no service has the profile %s: check its spelling",
 					active->items[i]);
-	pk_strs_release(&usual);
 }
 
 /* Adds the pairs in the files of `files_key` to those of `key`, which come first. */
@@ -348,7 +345,7 @@ static json_t *name_project(struct project *p, const struct source *files, size_
 {
 	const char *name = value_str(p->variables, "COMPOSE_PROJECT_NAME");
 	json_auto_t *written = NULL;
-	struct pk_buf clean = PK_BUF_INIT;
+	pk_buf_auto_t clean = PK_BUF_INIT;
 
 	if (p->options->name != NULL)
 		return value_string(p->options->name);
@@ -364,9 +361,8 @@ static json_t *name_project(struct project *p, const struct source *files, size_
 	for (; *name != '\0'; name++)
 		if (isalnum((unsigned char)*name) || (clean.len > 0 && strchr("-_", *name) != NULL))
 			pk_buf_add_u8(&clean, (uint8_t)tolower((unsigned char)*name));
-	json_t *result = value_string(pk_buf_str(&clean));
-	pk_buf_release(&clean);
-	return result;
+
+	return value_string(pk_buf_str(&clean));
 }
 
 json_t *compose_read(struct project *p, struct source *files, size_t count)

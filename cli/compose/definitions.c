@@ -1,4 +1,5 @@
 /* Paddock's own definitions of apps, pods, jobs and groups as a release. The scheduler checks their fields. */
+#include "base/mem.h"
 #include "cli/compose/bundle.h"
 #include "cli/compose/release.h"
 
@@ -57,7 +58,7 @@ static void read_member(struct release *r, struct source *s, const char *group, 
 {
 	const char *id = value_str(v, "id");
 	json_t *run = value_at(v, "run");
-	char *path = run != NULL ? job_path_of(r, group, id) : project_path(group, id);
+	pk_text_auto_t *path = run != NULL ? job_path_of(r, group, id) : project_path(group, id);
 
 	if (value_at(v, "services") != NULL) {
 		SOURCE_PROBLEM(s, "this is a Compose file: call it compose.yaml, or name it on the "
@@ -81,7 +82,6 @@ static void read_member(struct release *r, struct source *s, const char *group, 
 								: "apps",
 			    path, json_incref(v));
 	}
-	free(path);
 }
 
 static void read_any(struct release *r, struct source *s, const char *group, json_t *v);
@@ -116,11 +116,10 @@ static void read_any(struct release *r, struct source *s, const char *group, jso
 	if (is_group(v)) {
 		bool is_named = value_text(v, "id") != NULL &&
 				(v != s->document || s->project->options->name == NULL);
-		char *inner = project_path(is_named && v == s->document ? "/" : group,
-					   is_named ? value_str(v, "id") : "");
+		pk_text_auto_t *inner = project_path(is_named && v == s->document ? "/" : group,
+						     is_named ? value_str(v, "id") : "");
 
 		read_group(r, s, inner, v);
-		free(inner);
 	} else if (v != NULL && !json_is_array(v)) {
 		read_member(r, s, group, v);
 	}
@@ -131,8 +130,8 @@ static bool link_dependency(struct release *r, struct project *p, json_t *member
 			    json_t *entry)
 {
 	const char *name = json_string_value(entry);
-	char *path = name != NULL ? project_path(group, name)
-				  : job_path_of(r, group, value_str(entry, "id"));
+	pk_text_auto_t *path = name != NULL ? project_path(group, name)
+					    : job_path_of(r, group, value_str(entry, "id"));
 	json_t *other = json_object_get(r->members, path);
 	bool is_job = value_is(other, "kind", "jobs");
 
@@ -147,19 +146,17 @@ static bool link_dependency(struct release *r, struct project *p, json_t *member
 		json_object_set_new(other, "once", json_true());
 	else if (is_job)
 		json_object_set_new(entry, "id", release_job_id(path));
-	free(path);
 	return name == NULL || other == NULL || (!is_job && value_is(member, "kind", "apps"));
 }
 
 static void link_member(struct release *r, struct project *p, const char *path, json_t *member)
 {
 	json_t *dependencies = value_at(member, "definition.dependencies");
-	char *group = project_path(path, "..");
+	pk_text_auto_t *group = project_path(path, "..");
 
 	for (size_t i = json_array_size(dependencies); i-- > 0;)
 		if (!link_dependency(r, p, member, group, json_array_get(dependencies, i)))
 			json_array_remove(dependencies, i);
-	free(group);
 }
 
 /* Returns owned: the id of a file's group, or the group of its first absolute id, or NULL. */
@@ -177,14 +174,13 @@ static char *name_within(const json_t *document)
 void release_from_definitions(struct release *r, struct project *p, struct source *files,
 			      size_t count)
 {
-	char *name = p->options->name != NULL ? pk_strdup(p->options->name) : NULL;
+	pk_text_auto_t *name = p->options->name != NULL ? pk_strdup(p->options->name) : NULL;
 	const char *path;
 	json_t *member;
 
 	for (size_t i = 0; i < count && name == NULL; i++)
 		name = name_within(files[i].document);
 	release_name(r, p, name != NULL ? name : strrchr(p->directory, '/'));
-	free(name);
 	if (p->options->profiles.count + p->options->env_files.count > 0 || !p->options->free_ports)
 		project_note(
 			p, "",

@@ -1,5 +1,6 @@
 #include "cli/compose/denial.h"
 
+#include "base/mem.h"
 #include "cli/compose/keys.h"
 
 #define REMOVE "remove this, if the service can do without it"
@@ -7,7 +8,7 @@
 /* Returns whether the sentence has `lead`, and then the whole of `word`. */
 static bool says(const char *sentence, const char *lead, const char *word)
 {
-	char *phrase = pk_asprintf("%s %s", lead, word);
+	pk_text_auto_t *phrase = pk_asprintf("%s %s", lead, word);
 	bool found = false;
 
 	for (const char *at = sentence; !found && (at = strstr(at, phrase)) != NULL; at++) {
@@ -15,7 +16,6 @@ static bool says(const char *sentence, const char *lead, const char *word)
 
 		found = strchr(" ", end[*end != '\0' && strchr(".,:", *end) != NULL]) != NULL;
 	}
-	free(phrase);
 	return found && *word != '\0';
 }
 
@@ -68,7 +68,7 @@ static struct denial locate_in_service(const json_t *member, const json_t *keys,
 
 struct denial denial_locate(const struct release *r, const char *sentence)
 {
-	char *spaced = pk_asprintf(" %s", sentence);
+	pk_text_auto_t *spaced = pk_asprintf(" %s", sentence);
 	struct denial found = { 0 };
 	const char *path;
 	json_t *member;
@@ -79,6 +79,5 @@ struct denial denial_locate(const struct release *r, const char *sentence)
 						  json_object_get(value_at(r->model, "services"),
 								  value_str(member, "service")),
 						  spaced);
-	free(spaced);
 	return found;
 }

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/duration.h"
+#include "base/mem.h"
 #include "base/number.h"
 
 #define NUMBER_MAX 1e15
@@ -76,11 +77,9 @@ static json_t *parse_number(const char *text, enum key_type type)
 
 static bool is_allowed(const struct compose_key *key, const char *text)
 {
-	struct pk_strs words = pk_strs_split(key->words != NULL ? key->words : "", ", ");
-	bool allowed = key->words == NULL || pk_strs_has(&words, text);
+	pk_strs_auto_t words = pk_strs_split(key->words != NULL ? key->words : "", ", ");
 
-	pk_strs_release(&words);
-	return allowed;
+	return key->words == NULL || pk_strs_has(&words, text);
 }
 
 static json_t *parse_scalar(struct source *s, const struct compose_key *key, const char *text)
@@ -273,10 +272,9 @@ static void merge_lists(const struct compose_key *key, json_t *base, json_t *lat
 
 	json_array_extend(base, later);
 	DOC_EACH (each, base) {
-		char *identity = identity_of(key, each.at);
+		pk_text_auto_t *identity = identity_of(key, each.at);
 
 		json_object_set(unique, identity, each.at);
-		free(identity);
 	}
 	json_array_clear(base);
 	json_object_foreach (unique, ignored, item)

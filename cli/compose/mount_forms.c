@@ -1,5 +1,6 @@
 #include "cli/compose/mount_forms.h"
 
+#include "base/mem.h"
 #include "cli/compose/keys.h"
 
 /* Returns owned: the source of each mount -> the number of its mounts. */
@@ -26,20 +27,18 @@ static bool is_local(const json_t *volume)
 
 static void simplify_bind(json_t *mount, const json_t *volume)
 {
-	struct pk_strs options = pk_strs_split(value_str(volume, "driver_opts.o"), ", ");
+	pk_strs_auto_t options = pk_strs_split(value_str(volume, "driver_opts.o"), ", ");
 	const char *device = value_str(volume, "driver_opts.device");
 	size_t modes = (size_t)pk_strs_has(&options, "ro") + pk_strs_has(&options, "rw");
 
 	if (*device == '/' && pk_strs_has(&options, "bind") && options.count == 1 + modes) {
-		char *path = project_path(device, value_str(mount, "volume.subpath"));
+		pk_text_auto_t *path = project_path(device, value_str(mount, "volume.subpath"));
 
 		json_object_update_new(
 			mount,
 			json_pack("{ss ss sb}", "type", "bind", "source", path, "read_only",
 				  value_flag(mount, "read_only") || pk_strs_has(&options, "ro")));
-		free(path);
 	}
-	pk_strs_release(&options);
 }
 
 /* Returns whether the mount has become an entry of the service's `tmpfs`. Unlike such an entry, a volume allows programs. */

@@ -1,11 +1,14 @@
 #include "cli/compose/project.h"
 
+#include "base/mem.h"
+
 #define VALUE_BYTES 64 /* about what a JSON value takes beside its text */
 
 void project_init(struct project *p, const struct project_options *options)
 {
-	char *first = project_path(options->working_directory,
-				   options->paths.count > 0 ? options->paths.items[0] : ".");
+	pk_text_auto_t *first = project_path(options->working_directory,
+					     options->paths.count > 0 ? options->paths.items[0]
+								      : ".");
 	enum path_kind kind = options->disk->kind(first);
 	bool is_directory = kind == PATH_DIRECTORY || kind == PATH_LINKED_DIRECTORY;
 
@@ -15,7 +18,6 @@ void project_init(struct project *p, const struct project_options *options)
 			       .problems = json_object(),
 			       .notes = json_object() };
 	json_object_update(p->variables, (json_t *)options->environment);
-	free(first);
 }
 
 void project_release(struct project *p)
@@ -34,14 +36,13 @@ bool project_has_problems(const struct project *p)
 PK_PRINTF(3, 0)
 static void add_message(json_t *set, const char *place, const char *fmt, va_list args)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (json_object_size(set) >= PROJECT_MESSAGES_MAX)
 		return;
 	pk_buf_printf(&text, "%s%s", place, *place != '\0' ? ": " : "");
 	pk_buf_vprintf(&text, fmt, args);
 	json_object_set_new_nocheck(set, pk_buf_str(&text), json_true());
-	pk_buf_release(&text);
 }
 
 void project_problem(struct project *p, const char *place, const char *fmt, ...)
@@ -119,7 +120,7 @@ const char *project_relative(const struct project *p, const char *path)
 char *project_path(const char *directory, const char *path)
 {
 	char *joined = pk_asprintf("%s/%s", *path == '/' ? "" : directory, path), *rest = joined;
-	struct pk_buf clean = PK_BUF_INIT;
+	pk_buf_auto_t clean = PK_BUF_INIT;
 
 	for (const char *part; (part = strsep(&rest, "/")) != NULL;) {
 		if (strcmp(part, "..") == 0) {
@@ -130,7 +131,6 @@ char *project_path(const char *directory, const char *path)
 		}
 	}
 	char *result = pk_strdup(clean.len > 0 ? pk_buf_str(&clean) : "/");
-	pk_buf_release(&clean);
 	free(joined);
 	return result;
 }

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "base/mem.h"
 #include "cli/compose/compose.h"
 #include "cli/compose/fixed_addresses.h"
 #include "cli/compose/mount_forms.h"
@@ -34,22 +35,19 @@ json_t *release_job_id(const char *path)
 
 void release_name(struct release *r, struct project *p, const char *name)
 {
-	struct pk_strs parts = pk_strs_split(name, "/");
-	struct pk_buf group = PK_BUF_INIT;
+	pk_strs_auto_t parts = pk_strs_split(name, "/");
+	pk_buf_auto_t group = PK_BUF_INIT;
 
 	for (size_t i = 0; i < parts.count; i++) {
-		char *id = release_id_of(parts.items[i]);
+		pk_text_auto_t *id = release_id_of(parts.items[i]);
 
 		pk_buf_printf(&group, "%s%s", *id != '\0' ? "/" : "", id);
-		free(id);
 	}
 	if (group.len == 0)
 		project_problem(
 			p, "",
 			"the project's name has no letter or digit: give one with --project");
 	r->group = pk_strdup(pk_buf_str(&group));
-	pk_buf_release(&group);
-	pk_strs_release(&parts);
 }
 
 json_t *release_add(struct release *r, struct project *p, const char *place, const char *kind,
@@ -200,22 +198,20 @@ static void sort_members(struct release *r, struct project *p)
 static void add_paths(const char *directory, const struct pk_strs *names, struct pk_strs *paths)
 {
 	for (size_t i = 0; i < names->count; i++) {
-		char *path = project_path(directory, names->items[i]);
+		pk_text_auto_t *path = project_path(directory, names->items[i]);
 
 		pk_strs_add(paths, pk_bytes_str(path));
-		free(path);
 	}
 }
 
 static bool add_first(const struct pk_strs *present, const char *wanted, struct pk_strs *names)
 {
-	struct pk_strs each = pk_strs_split(wanted, " ");
+	pk_strs_auto_t each = pk_strs_split(wanted, " ");
 	size_t before = names->count;
 
 	for (size_t i = 0; i < each.count && names->count == before; i++)
 		if (pk_strs_has(present, each.items[i]))
 			pk_strs_add(names, pk_bytes_str(each.items[i]));
-	pk_strs_release(&each);
 	return names->count > before;
 }
 
@@ -230,7 +226,7 @@ static bool is_definition_file(const char *name)
 /* Returns false if the directory has no Compose file; `paths` then has all its YAML and JSON files. */
 static bool search_directory(struct project *p, struct pk_strs *paths)
 {
-	struct pk_strs present = PK_STRS_INIT,
+	pk_strs_auto_t present = PK_STRS_INIT,
 		       names = pk_strs_split(value_str(p->variables, "COMPOSE_FILE"), ":");
 	struct pk_err err = PK_ERR_INIT;
 
@@ -248,8 +244,6 @@ static bool search_directory(struct project *p, struct pk_strs *paths)
 		if (is_definition_file(present.items[i]))
 			pk_strs_add(&names, pk_bytes_str(present.items[i]));
 	add_paths(p->directory, &names, paths);
-	pk_strs_release(&present);
-	pk_strs_release(&names);
 	return has_compose;
 }
 
@@ -278,7 +272,7 @@ static void translate(struct release *r, struct project *p, const struct pk_strs
 
 void release_read(struct release *out, struct project *p)
 {
-	struct pk_strs paths = PK_STRS_INIT;
+	pk_strs_auto_t paths = PK_STRS_INIT;
 
 	*out = (struct release){ .members = json_object(),
 				 .volumes = json_object(),
@@ -293,7 +287,6 @@ void release_read(struct release *out, struct project *p)
 		pk_strs_release(&paths);
 	bool is_compose = searches && search_directory(p, &paths);
 	translate(out, p, &paths, searches, is_compose);
-	pk_strs_release(&paths);
 	if (json_object_size(out->members) > PROJECT_SERVICES_MAX)
 		project_problem(p, "", "a project may have %d services: divide it",
 				PROJECT_SERVICES_MAX);

@@ -1,6 +1,8 @@
 /* Translates the services of a Compose file: what each runs, and whether it is an app or a job. */
 #include "cli/compose/service.h"
 
+#include "base/mem.h"
+
 #define COMPLETED "service_completed_successfully"
 
 void service_add_parameter(struct compose_service *s, const char *key, json_t *text)
@@ -303,13 +305,12 @@ void release_from_compose(struct release *r, struct project *p, const json_t *mo
 	release_name(r, p, value_str(model, "name"));
 	keys_judge(p, compose_file_keys, model);
 	json_object_foreach (value_at(model, "services"), name, service) {
-		char *id = release_id_of(name);
+		pk_text_auto_t *id = release_id_of(name);
 
 		if (*id == '\0')
 			project_problem(p, keys_place(service, KEYS_PLACES),
 					"give the service a name with letters or digits");
 		json_object_set_new(paths, name, json_sprintf("%s/%s", r->group, id));
-		free(id);
 	}
 	find_jobs(&t);
 	service_assign_aliases(&t);

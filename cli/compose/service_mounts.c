@@ -2,6 +2,7 @@
 #include "api/secret_name.h"
 #include "base/base64.h"
 #include "base/encode.h"
+#include "base/mem.h"
 #include "cli/compose/bundle.h"
 #include "cli/compose/service.h"
 #include "net/crypto/crypto.h"
@@ -67,15 +68,14 @@ static void add_persistent(struct compose_service *s, const json_t *mount, const
 static void add_plugin_volume(struct compose_service *s, const json_t *mount, const json_t *volume)
 {
 	json_t *options = json_pack("{ss}", "dvdi/driver", value_str(volume, "driver")), *value;
-	char *project = release_id_of(s->all->release->group),
-	     *usual = pk_asprintf("%s-%s", project, value_str(mount, "source"));
+	pk_text_auto_t *project = release_id_of(s->all->release->group),
+		       *usual = pk_asprintf("%s-%s", project, value_str(mount, "source"));
 	const char *name;
 
 	json_object_foreach (value_at(volume, "driver_opts"), name, value) {
-		char *key = pk_asprintf("dvdi/%s", name);
+		pk_text_auto_t *key = pk_asprintf("dvdi/%s", name);
 
 		json_object_set(options, key, value);
-		free(key);
 	}
 	add_volume(s, json_pack("{ss ss s{ss so}}", "containerPath", value_str(mount, "target"),
 				"mode", mode_of(mount), "external", "name",
@@ -84,8 +84,6 @@ static void add_plugin_volume(struct compose_service *s, const json_t *mount, co
 		SERVICE_PROBLEM(s, volume, "x-paddock",
 				"the driver decides this volume's size: use its driver_opts");
 	s->stops_first = true;
-	free(project);
-	free(usual);
 }
 
 static void add_named(struct compose_service *s, const json_t *mount)
@@ -111,7 +109,7 @@ static void add_named(struct compose_service *s, const json_t *mount)
 
 static void add_tmpfs(struct compose_service *s, const json_t *mount)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	pk_buf_printf(&text, "%s:%s", value_str(mount, "target"),
 		      value_flag(mount, "read_only") ? "ro" : "rw");
@@ -120,7 +118,6 @@ static void add_tmpfs(struct compose_service *s, const json_t *mount)
 	if (value_at(mount, "tmpfs.mode") != NULL)
 		pk_buf_printf(&text, ",mode=%o", (unsigned)value_int(mount, "tmpfs.mode"));
 	service_add_parameter(s, "tmpfs", json_string(pk_buf_str(&text)));
-	pk_buf_release(&text);
 }
 
 /* ---- bind mounts ---- */
@@ -157,21 +154,20 @@ static void add_host_path(struct compose_service *s, const json_t *mount)
 /* Files such as .gitkeep do not count. A directory that cannot be read was written by a container. */
 static bool has_visible_files(const struct project *p, const char *path)
 {
-	struct pk_strs names = PK_STRS_INIT;
+	pk_strs_auto_t names = PK_STRS_INIT;
 	bool has = false;
 
 	pk_ignore(p->options->disk->list(path, &names, NULL),
 		  "it then counts as a directory for data");
 	for (size_t i = 0; i < names.count; i++)
 		has |= *names.items[i] != '.';
-	pk_strs_release(&names);
 	return has;
 }
 
 /* Only the files that keep a directory in git do not count. One that cannot be read was filled by a container. */
 static bool has_data_files(const struct project *p, const char *path)
 {
-	struct pk_strs names = PK_STRS_INIT;
+	pk_strs_auto_t names = PK_STRS_INIT;
 	bool has = p->options->disk->kind(path) != PATH_MISSING &&
 		   p->options->disk->list(path, &names, NULL) != 0;
 
@@ -179,7 +175,6 @@ static bool has_data_files(const struct project *p, const char *path)
 		has |= strcmp(names.items[i], ".gitkeep") != 0 &&
 		       strcmp(names.items[i], ".gitignore") != 0 &&
 		       strcmp(names.items[i], ".keep") != 0;
-	pk_strs_release(&names);
 	return has;
 }
 
@@ -187,11 +182,9 @@ static bool has_data_files(const struct project *p, const char *path)
 static bool names_file(const char *path)
 {
 	const char *dot = strrchr(strrchr(path, '/'), '.');
-	struct pk_strs endings = pk_strs_split(FILE_ENDINGS, " ");
-	bool does = dot != NULL && pk_strs_has(&endings, dot + 1);
+	pk_strs_auto_t endings = pk_strs_split(FILE_ENDINGS, " ");
 
-	pk_strs_release(&endings);
-	return does;
+	return dot != NULL && pk_strs_has(&endings, dot + 1);
 }
 
 /* Returns what the cluster has, as project_options.recall does; or NULL. */
@@ -311,12 +304,11 @@ static const json_t *data_mount_of(const struct translation *t, const char *path
 static void add_data(struct compose_service *s, const json_t *mount, const char *target)
 {
 	const char *path = value_str(mount, "source");
-	char *name = release_id_of(target);
+	pk_text_auto_t *name = release_id_of(target);
 
 	SERVICE_NOTE(s, mount, "source", "%s becomes a volume",
 		     project_relative(s->all->project, path));
 	add_persistent(s, mount, name, NULL, has_data_files(s->all->project, path));
-	free(name);
 }
 
 static void add_part_of_data(struct compose_service *s, const json_t *mount, const json_t *data)
@@ -428,11 +420,11 @@ static void load_content(struct compose_service *s, const json_t *declared, stru
 static void use_secret(struct compose_service *s, const char *key, const char *name,
 		       const json_t *declared)
 {
-	char *stored = declared == NULL && strchr(name, '/') != NULL
-			       ? pk_strdup(name)
-			       : pk_asprintf("%s/%s", s->all->release->group, name);
+	pk_text_auto_t *stored = declared == NULL && strchr(name, '/') != NULL
+					 ? pk_strdup(name)
+					 : pk_asprintf("%s/%s", s->all->release->group, name);
 	const char *source = secret_source_name(stored);
-	struct pk_buf value = PK_BUF_INIT, encoded = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT, encoded = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 
 	load_content(s, declared, &value);
@@ -447,9 +439,6 @@ static void use_secret(struct compose_service *s, const char *key, const char *n
 			    declared != NULL ? json_string(pk_buf_str(&encoded)) : json_null());
 	json_object_set_new(value_ensure(s->app, "secrets", json_object()), key,
 			    json_pack("{ss}", "source", source));
-	pk_buf_release(&value);
-	pk_buf_release(&encoded);
-	free(stored);
 }
 
 static void add_grant(struct compose_service *s, const json_t *grant, bool is_secret)
@@ -457,8 +446,9 @@ static void add_grant(struct compose_service *s, const json_t *grant, bool is_se
 	const char *name = value_str(grant, "source");
 	const json_t *declared = json_object_get(
 		value_at(s->all->model, is_secret ? "secrets" : "configs"), name);
-	char *target = project_path(is_secret ? "/run/secrets" : "/", value_str(grant, "target"));
-	struct pk_buf content = PK_BUF_INIT;
+	pk_text_auto_t *target = project_path(is_secret ? "/run/secrets" : "/",
+					      value_str(grant, "target"));
+	pk_buf_auto_t content = PK_BUF_INIT;
 
 	if (is_secret || value_flag(declared, "external")) {
 		use_secret(s, name, value_text_or(declared, "name", name),
@@ -473,8 +463,6 @@ static void add_grant(struct compose_service *s, const json_t *grant, bool is_se
 		json_array_append_new(files_of(s), json_pack("{ss ss}", "path", target, "content",
 							     pk_buf_str(&content)));
 	}
-	pk_buf_release(&content);
-	free(target);
 }
 
 /* A new key gets a new name, so that it restarts the service, and a rollback finds the earlier one. */
@@ -486,14 +474,14 @@ static void add_as_secret(struct compose_service *s, const json_t *file)
 	int len = net_digest("sha256", pk_bytes_str(value_str(file, "content")), sum, NULL);
 
 	PK_ASSERT(len >= KEY_NAME_BYTES);
-	char *name = pk_asprintf("key-%s", pk_hex_text(pk_bytes(sum, KEY_NAME_BYTES), hex));
+	pk_text_auto_t *name = pk_asprintf("key-%s",
+					   pk_hex_text(pk_bytes(sum, KEY_NAME_BYTES), hex));
 
 	use_secret(s, name, name, declared);
 	add_volume(s, json_pack("{ss ss ss}", "containerPath", value_str(file, "path"), "secret",
 				name, "mode", "RO"));
 	SERVICE_NOTE(s, s->keys, "volumes", "%s holds a private key, so it becomes the secret %s",
 		     value_str(file, "path"), name);
-	free(name);
 }
 
 /* Every viewer of the group can read a definition's files. */

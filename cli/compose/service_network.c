@@ -1,5 +1,6 @@
 /* A Compose service's names, networks and ports. */
 #include "base/daemons.h"
+#include "base/mem.h"
 #include "cli/compose/service.h"
 #include "mesosproto/extensions/container_labels.h"
 
@@ -125,10 +126,9 @@ int service_main_port(const struct compose_service *s)
 
 static void set_label(struct compose_service *s, size_t index, const char *name, const char *value)
 {
-	char *key = pk_asprintf("HAPROXY_%zu_%s", index, name);
+	pk_text_auto_t *key = pk_asprintf("HAPROXY_%zu_%s", index, name);
 
 	json_object_set_new(value_at(s->app, "labels"), key, json_string(value));
-	free(key);
 }
 
 /* Returns the number at which the cluster publishes the port, or 0 for a free one. */
@@ -180,8 +180,9 @@ static void publish(struct compose_service *s, const json_t *port, json_t *mappi
 
 	if (is_bound_udp && !can_bind_udp(s, port))
 		return;
-	char *key = pk_asprintf("%s:%s:%d", is_bound ? address : "", value_str(port, "published"),
-				(int)value_int(port, "target"));
+	pk_text_auto_t *key = pk_asprintf("%s:%s:%d", is_bound ? address : "",
+					  value_str(port, "published"),
+					  (int)value_int(port, "target"));
 	json_t *mapping = json_object_get(seen, key);
 
 	if (value_is(port, "mode", "host"))
@@ -201,7 +202,6 @@ static void publish(struct compose_service *s, const json_t *port, json_t *mappi
 	if (is_bound_udp)
 		json_object_set_new(mapping, "labels",
 				    json_pack("{ss}", RELEASE_BOUND_UDP_LABEL, "true"));
-	free(key);
 }
 
 /* The host names get a mapping of their own. The balancer opens no port for it, which would be a way around HTTPS. */
@@ -210,7 +210,7 @@ static void add_hosts(struct compose_service *s, json_t *mappings)
 	const json_t *extension = value_at(s->keys, "x-paddock");
 	bool is_secure = value_flag(extension, "https") || value_flag(extension, "acme");
 	size_t index = json_array_size(mappings);
-	struct pk_buf hosts = PK_BUF_INIT;
+	pk_buf_auto_t hosts = PK_BUF_INIT;
 
 	if (value_count(extension, "host") == 0) {
 		if (is_secure)
@@ -228,7 +228,6 @@ static void add_hosts(struct compose_service *s, json_t *mappings)
 		set_label(s, index, "REDIRECT_TO_HTTPS", "true");
 	if (value_flag(extension, "acme"))
 		set_label(s, index, "ACME", "true");
-	pk_buf_release(&hosts);
 }
 
 /* A libc tries a name with a dot as it stands, before the project's search domain or in place of it. */

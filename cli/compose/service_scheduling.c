@@ -89,7 +89,7 @@ static void add_resources(struct compose_service *s)
 /* Takes Swarm's "node.labels.disk == ssd" and "node.hostname != m1". */
 static void add_constraint(struct compose_service *s, const char *text)
 {
-	struct pk_strs words = pk_strs_split(text, " =!");
+	pk_strs_auto_t words = pk_strs_split(text, " =!");
 	const char *name = words.count == 2 ? words.items[0] : "";
 	bool is_equal = strstr(text, "==") != NULL, is_host = strcmp(name, "node.hostname") == 0;
 
@@ -108,7 +108,6 @@ static void add_constraint(struct compose_service *s, const char *text)
 				"place of %s",
 				text);
 	}
-	pk_strs_release(&words);
 }
 
 static void add_instances(struct compose_service *s)

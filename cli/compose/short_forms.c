@@ -1,6 +1,7 @@
 /* The short forms of a Compose file, such as "8080:80" and "./conf:/etc/app:ro". */
 #include <ctype.h>
 
+#include "base/mem.h"
 #include "cli/compose/keys.h"
 #include "cli/zk/words.h"
 
@@ -10,7 +11,7 @@
 json_t *short_command(struct source *s, json_t *value)
 {
 	const char *at = json_string_value(value);
-	struct pk_buf word = PK_BUF_INIT;
+	pk_buf_auto_t word = PK_BUF_INIT;
 
 	if (at == NULL)
 		return json_incref(value);
@@ -27,7 +28,6 @@ json_t *short_command(struct source *s, json_t *value)
 			     "the command ends before '%c', as in Compose; write sh -c '...' for a "
 			     "shell line",
 			     *at);
-	pk_buf_release(&word);
 	return words;
 }
 
@@ -105,7 +105,7 @@ static json_t *parse_ports(struct source *s, char *text)
 json_t *short_port(struct source *s, json_t *value)
 {
 	json_auto_t *text = keys_text(json_is_object(value) ? value_at(value, "published") : value);
-	char *copy = pk_strdup(text != NULL ? json_string_value(text) : "");
+	pk_text_auto_t *copy = pk_strdup(text != NULL ? json_string_value(text) : "");
 	json_t *ports = NULL;
 
 	if (!json_is_object(value)) {
@@ -117,7 +117,6 @@ json_t *short_port(struct source *s, json_t *value)
 	if (ports == NULL)
 		SOURCE_PROBLEM(s, "write a port as \"3000:80\", \"127.0.0.1:3000:80/udp\" or "
 				  "{published: 3000, target: 80}, with numbers up to 65535");
-	free(copy);
 	return ports;
 }
 
@@ -132,7 +131,7 @@ static void add_mount_option(struct source *s, json_t *mount, const char *option
 		{ " shared slave private rshared rslave rprivate ", "bind", "propagation" },
 		{ " cached delegated consistent ", NULL, "consistency" },
 	};
-	char *word = pk_asprintf(" %s ", option);
+	pk_text_auto_t *word = pk_asprintf(" %s ", option);
 	size_t i = 0;
 
 	while (i < PK_COUNT(rows) && strstr(rows[i].options, word) == NULL)
@@ -151,7 +150,6 @@ static void add_mount_option(struct source *s, json_t *mount, const char *option
 			       "'%.60s' is no option of a mount: write SOURCE:TARGET or "
 			       "SOURCE:TARGET:ro, without a drive letter",
 			       option);
-	free(word);
 }
 
 static json_t *parse_mount(struct source *s, const char *text)

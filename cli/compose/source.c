@@ -1,10 +1,12 @@
 #include "cli/compose/source.h"
 
+#include "base/mem.h"
+
 #define POSITION_SHOWN_MAX 200
 
 void source_init(struct source *s, struct project *p, const char *place, const char *path)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 
 	*s = (struct source){ .project = p,
@@ -19,7 +21,6 @@ void source_init(struct source *s, struct project *p, const char *place, const c
 		json_decref(s->document);
 		s->document = NULL;
 	}
-	pk_buf_release(&text);
 }
 
 void source_release(struct source *s)
@@ -78,10 +79,9 @@ const char *source_place(struct source *s)
 json_t *source_resolve(const struct source *s, const char *path)
 {
 	const char *home = value_text(s->project->variables, "HOME");
-	char *whole = *path == '~' && home != NULL ? project_path(home, path + 1 + (path[1] == '/'))
-						   : project_path(s->directory, path);
-	json_t *result = value_string(whole);
+	pk_text_auto_t *whole = *path == '~' && home != NULL
+					? project_path(home, path + 1 + (path[1] == '/'))
+					: project_path(s->directory, path);
 
-	free(whole);
-	return result;
+	return value_string(whole);
 }

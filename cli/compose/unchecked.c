@@ -4,7 +4,7 @@
 
 void unchecked_add(json_t *set, const char *fmt, ...)
 {
-	struct pk_buf clause = PK_BUF_INIT;
+	pk_buf_auto_t clause = PK_BUF_INIT;
 	va_list args;
 
 	pk_buf_add_str(&clause, "whether ");
@@ -13,7 +13,6 @@ void unchecked_add(json_t *set, const char *fmt, ...)
 	va_end(args);
 	json_auto_t *valid = value_string(pk_buf_str(&clause));
 	value_set_add(set, json_string_value(valid));
-	pk_buf_release(&clause);
 }
 
 static void add_image(json_t *set, const char *image, const json_t *asked)

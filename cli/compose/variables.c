@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -149,7 +150,7 @@ static void take_quoted(struct env_file *f, struct pk_buf *text)
 
 static json_t *take_value(struct env_file *f)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (f->raw)
 		return json_stringn(f->at, strcspn(f->at, "\n"));
@@ -169,11 +170,9 @@ static json_t *take_value(struct env_file *f)
 				     "typographic quotes are a part of the value; straight ones "
 				     "are not");
 	}
-	json_t *value = first == '\'' ? value_string(pk_buf_str(&text))
-				      : variables_expand(f->project, f->place, pk_buf_str(&text),
-							 f->values);
-	pk_buf_release(&text);
-	return value;
+
+	return first == '\'' ? value_string(pk_buf_str(&text))
+			     : variables_expand(f->project, f->place, pk_buf_str(&text), f->values);
 }
 
 /* Leaves f->at within the statement's last line. */
@@ -216,7 +215,7 @@ void variables_read_file(struct project *p, const char *place, const char *path,
 			 json_t *into)
 {
 	struct env_file f = { .project = p, .values = into, .raw = raw };
-	struct pk_buf bytes = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t bytes = PK_BUF_INIT, text = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 
 	if (project_load(p, place, path, &bytes) &&
@@ -237,24 +236,20 @@ void variables_read_file(struct project *p, const char *place, const char *path,
 		for (f.at += *f.at == '\n'; begin < f.at; begin++)
 			line += *begin == '\n';
 	}
-	pk_buf_release(&bytes);
-	pk_buf_release(&text);
 }
 
 void variables_load(struct project *p)
 {
 	const struct pk_strs *named = &p->options->env_files;
 	json_auto_t *values = json_object();
-	char *usual = project_path(p->directory, ".env");
+	pk_text_auto_t *usual = project_path(p->directory, ".env");
 
 	if (named->count == 0 && project_has_file(p, usual))
 		variables_read_file(p, "", usual, false, values);
 	for (size_t i = 0; i < named->count; i++) {
-		char *path = project_path(p->options->working_directory, named->items[i]);
+		pk_text_auto_t *path = project_path(p->options->working_directory, named->items[i]);
 
 		variables_read_file(p, "--env-file", path, false, values);
-		free(path);
 	}
 	json_object_update_missing(p->variables, values);
-	free(usual);
 }

@@ -1,28 +1,27 @@
 /* Finds the volumes that a project has, and the mounts of its new release that stand for them. */
+#include "base/mem.h"
 #include "cli/compose/volume_plan.h"
 
 #define NAME_BYTES_MAX 50 /* without the prefix */
 
 const char *volume_plan_name(struct volume_plan *plan, const char *prefix, const char *text)
 {
-	char *id = release_id_of(text), *name = pk_asprintf("%s%.*s", prefix, NAME_BYTES_MAX, id);
+	pk_text_auto_t *id = release_id_of(text),
+		       *name = pk_asprintf("%s%.*s", prefix, NAME_BYTES_MAX, id);
 	size_t len = strlen(name);
 	const char *kept = pk_arena_text(&plan->arena,
 					 pk_bytes(name, len - (len > 0 && name[len - 1] == '-')));
 
-	free(id);
-	free(name);
 	return kept;
 }
 
 static const char *shared_unnamed(struct volume_plan *plan, const struct planned_mount *m)
 {
-	char *prefix = pk_asprintf(
+	pk_text_auto_t *prefix = pk_asprintf(
 		"%s-",
 		volume_plan_name(plan, UNNAMED_PREFIX, value_str(m->service->member, "service")));
 	const char *name = volume_plan_name(plan, prefix, m->target);
 
-	free(prefix);
 	return name;
 }
 

@@ -148,7 +148,7 @@ static const json_t *choose_victim(const json_t *members, const char *role, size
 static int cause(struct test *t, const struct fault *f, const char *node)
 {
 	struct remote *r = t->remote;
-	char *body = pk_asprintf("{\"kind\":\"%s\",\"seconds\":%d}", f->name, f->seconds);
+	pk_text_auto_t *body = pk_asprintf("{\"kind\":\"%s\",\"seconds\":%d}", f->name, f->seconds);
 	const struct node_request q = { .method = "POST",
 					.target = f->target,
 					.body = f->seconds > 0 ? pk_bytes_str(body) : PK_BYTES_NONE,
@@ -156,7 +156,6 @@ static int cause(struct test *t, const struct fault *f, const char *node)
 	int rc = node_ask(r, node, q, NULL);
 	int64_t end_ms = net_now_ms(r->loop) + f->seconds * INT64_C(1000);
 
-	free(body);
 	while (rc == 0 && net_now_ms(r->loop) < end_ms) {
 		pk_ignore(test_look(t), "it notes the states for the timeline");
 		node_pause(r);

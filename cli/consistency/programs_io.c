@@ -27,14 +27,13 @@
 
 static void PK_PRINTF(2, 3) add_word(struct pk_strs *words, const char *fmt, ...)
 {
-	struct pk_buf word = PK_BUF_INIT;
+	pk_buf_auto_t word = PK_BUF_INIT;
 	va_list args;
 
 	va_start(args, fmt);
 	pk_buf_vprintf(&word, fmt, args);
 	va_end(args);
 	pk_strs_add(words, pk_buf_bytes(&word));
-	pk_buf_release(&word);
 }
 
 static void on_program_exit(void *owner, int64_t status, int term_signal)
@@ -104,8 +103,8 @@ int test_choose_workloads(struct test *t)
 						"paddock-check" };
 	const struct cli_settings *set = &t->remote->cli->set;
 	const char *offered = test_has_faults(t) ? WORKLOADS_UNDER_FAULTS : WORKLOADS;
-	struct pk_strs known = pk_strs_split(offered, ",");
-	struct pk_strs named = pk_strs_split(
+	pk_strs_auto_t known = pk_strs_split(offered, ",");
+	pk_strs_auto_t named = pk_strs_split(
 		set->test_workloads != NULL ? set->test_workloads : offered, ", ");
 	bool valid = named.count > 0;
 
@@ -114,16 +113,13 @@ int test_choose_workloads(struct test *t)
 		if (valid && !pk_strs_has(&t->workloads, named.items[i]))
 			pk_strs_add(&t->workloads, pk_bytes_str(named.items[i]));
 	}
-	pk_strs_release(&known);
-	pk_strs_release(&named);
 	int rc = valid ? 0
 		       : pk_err_set(&t->remote->err, PK_EINVAL, "--workload: choose from %s",
 				    offered);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(programs); i++) {
-		char *path = NULL;
+		pk_text_auto_t *path = NULL;
 
 		rc = pk_program_find(programs[i], &path, &t->remote->err);
-		free(path);
 	}
 	return rc;
 }
@@ -142,8 +138,8 @@ static int64_t session_ms(const struct test *t)
 static int start_client(struct test *t, struct test_program *p, const char *workload,
 			const char *phase, size_t first, int64_t seconds)
 {
-	char *name = pk_asprintf("history-%zu-%s", first,
-				 strcmp(phase, "run") == 0 ? workload : phase);
+	pk_text_auto_t *name = pk_asprintf("history-%zu-%s", first,
+					   strcmp(phase, "run") == 0 ? workload : phase);
 	size_t len = strlen(t->servers), count = t->workloads.count;
 	struct pk_strs words = PK_STRS_INIT;
 
@@ -165,9 +161,8 @@ static int start_client(struct test *t, struct test_program *p, const char *work
 		add_word(&words, "--cert=%s", t->cert);
 	if (t->key != NULL)
 		add_word(&words, "--key=%s", t->key);
-	int rc = start(t, p, "paddock-workload", &words, name);
-	free(name);
-	return rc;
+
+	return start(t, p, "paddock-workload", &words, name);
 }
 
 static int run_phase(struct test *t, const char *workload, const char *phase, size_t first)

@@ -27,14 +27,13 @@ static void offer(char **field, const char *value)
 /* Takes `hosts`. */
 static void offer_hosts(struct test *t, struct pk_strs *hosts)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (size_t i = 0; i < hosts->count; i++) {
 		pk_buf_add_str(&text, i > 0 ? "," : "");
 		seed_add_endpoint(&text, hosts->items[i], t->ca != NULL ? "2281" : "2181");
 	}
 	offer(&t->servers, pk_buf_str(&text));
-	pk_buf_release(&text);
 	pk_strs_release(hosts);
 }
 
@@ -136,7 +135,7 @@ static int choose(struct test *t)
 
 static void note_state(struct test *t, const struct server_health *s)
 {
-	char *name = pk_asprintf("%s:%u", s->host, s->port);
+	pk_text_auto_t *name = pk_asprintf("%s:%u", s->host, s->port);
 	json_t *states = value_ensure(value_at(t->verdict, "states"), name, json_array());
 	const char *state = strcmp(s->mode, "standalone") == 0 ? "leader" : s->mode;
 
@@ -149,7 +148,6 @@ static void note_state(struct test *t, const struct server_health *s)
 	json_object_set_new(value_at(t->verdict, "final"), name,
 			    json_pack("{s:o, s:o}", "state", value_string(state), "version",
 				      value_string(s->version)));
-	free(name);
 }
 
 static int look_within(struct test *t, int64_t timeout_ms, struct pk_err *err)
@@ -196,10 +194,9 @@ int test_find_servers(struct test *t)
 	if (t->ca == NULL && (r->cli->set.tls || t->cert != NULL))
 		return pk_err_set(&r->err, PK_EINVAL, "TLS needs --ca with the servers' authority");
 	const struct cli options = session_options(t);
-	char *hosts = pk_strndup(t->servers, strcspn(t->servers, "/"));
+	pk_text_auto_t *hosts = pk_strndup(t->servers, strcspn(t->servers, "/"));
 	int rc = health_parse_servers(t->health, hosts, &r->err);
 
-	free(hosts);
 	if (rc == 0 && t->health->count > TEST_SERVERS_MAX)
 		rc = pk_err_set(&r->err, PK_EINVAL, "name at most %d servers", TEST_SERVERS_MAX);
 	if (rc == 0)
@@ -234,14 +231,13 @@ static int in_session(struct test *t, int32_t (*work)(struct test *, struct zks 
 
 static int32_t create_path(struct test *t, struct zks *z)
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 	zkc_create(zks_client(z), pk_bytes_str(PATH_PREFIX), PK_BYTES_NONE, zk_acls_open(),
 		   ZK_CREATE_SEQUENTIAL, 0, zks_answer_take, &a);
 	int32_t err = zks_wait(z, &a);
 	if (err == ZK_OK)
 		t->path = pk_strdup(pk_buf_str(&a.path));
-	zks_answer_release(&a);
 	return err;
 }
 

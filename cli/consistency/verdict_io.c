@@ -11,13 +11,12 @@
 /* Takes `text`. */
 static int write_result(struct test *t, const char *name, struct pk_buf *text, bool is_history)
 {
-	char *path = pk_asprintf("%s/%s", t->dir, name);
+	pk_text_auto_t *path = pk_asprintf("%s/%s", t->dir, name);
 	int rc = pk_file_replace(path, pk_buf_bytes(text), 0644, false, &t->remote->err);
 
 	if (is_history)
 		pk_strs_add(&t->histories, pk_bytes_str(path));
 	pk_buf_release(text);
-	free(path);
 	return rc;
 }
 
@@ -47,11 +46,10 @@ static int write_faults(struct test *t)
 /* Each of the two judges returns 0, 1 for a violation, or a negative code. */
 static int judge_rules(struct test *t, json_t *problems)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int status = test_judge_with(t, "paddock-rules", OPTIONS(NULL), &text);
 	json_t *numbers = status >= 0 ? value_parse(pk_buf_bytes(&text), &t->remote->err) : NULL;
 
-	pk_buf_release(&text);
 	if (numbers == NULL)
 		return t->remote->err.code;
 	json_object_set_new(t->verdict, "numbers", numbers);
@@ -65,11 +63,11 @@ static int judge_rules(struct test *t, json_t *problems)
 
 static int judge_history(struct test *t, json_t *problems)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int status = test_judge_with(
 		t, "paddock-check",
 		OPTIONS("--peer", t->is_zookeeper ? "zookeeper" : "paddock", NULL), &text);
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\n");
 
 	for (size_t i = 0; i < lines.count; i++)
 		if (pk_bytes_starts(pk_bytes_str(lines.items[i]), pk_bytes_str("VIOLATION")))
@@ -77,8 +75,6 @@ static int judge_history(struct test *t, json_t *problems)
 	json_object_set_new(
 		t->verdict, "check",
 		json_pack("{s:i, s:o}", "status", status, "text", value_string(pk_buf_str(&text))));
-	pk_strs_release(&lines);
-	pk_buf_release(&text);
 	return status;
 }
 

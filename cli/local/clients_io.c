@@ -23,14 +23,13 @@ bool local_clients_available(const struct cli *cli)
 /* Locks the cluster, and returns its list, owned; or NULL. */
 static json_t *open_list(const struct cli *cli, struct cluster *c, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	bool found;
 
 	if (local_open(cli, c, &found, err) != 0)
 		return NULL;
 	int rc = cluster_secure_read(c, LIST_FILE, &text, err);
 	json_auto_t *list = rc == 0 ? value_parse(pk_buf_bytes(&text), err) : NULL;
-	pk_buf_release(&text);
 	if (rc == PK_ENOENT)
 		return json_pack("{s:{}, s:[], s:{s:s, s:{s:b}}}", "clients", "revoked",
 				 "authorities", "current", AUTHORITY, "all", AUTHORITY, true);
@@ -43,12 +42,11 @@ static json_t *open_list(const struct cli *cli, struct cluster *c, struct pk_err
 
 static int save_list(const struct cluster *c, const json_t *list, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	value_format(list, &text);
-	int rc = cluster_secure_write(c, LIST_FILE, &text, err);
-	pk_buf_release(&text);
-	return rc;
+
+	return cluster_secure_write(c, LIST_FILE, &text, err);
 }
 
 json_t *local_clients_list(const struct cli *cli, struct pk_err *err)
@@ -62,7 +60,7 @@ json_t *local_clients_list(const struct cli *cli, struct pk_err *err)
 
 static json_t *sign(const struct cluster *c, const json_t *wish, struct pk_err *err)
 {
-	struct pk_buf authority = PK_BUF_INIT, ca = PK_BUF_INIT, certificate = PK_BUF_INIT,
+	pk_buf_auto_t authority = PK_BUF_INIT, ca = PK_BUF_INIT, certificate = PK_BUF_INIT,
 		      servers = PK_BUF_INIT;
 	char id[TRUST_NODE_ID_BYTES];
 	const struct trust_cert_request request = { .client = value_str(wish, "name"),
@@ -81,10 +79,6 @@ static json_t *sign(const struct cluster *c, const json_t *wish, struct pk_err *
 				   pk_buf_str(&certificate), "expires",
 				   (json_int_t)request.now_s + request.life_s, "ca", AUTHORITY,
 				   pk_buf_str(&ca), "servers", pk_buf_str(&servers));
-	pk_buf_release(&authority);
-	pk_buf_release(&ca);
-	pk_buf_release(&certificate);
-	pk_buf_release(&servers);
 	return answer;
 }
 
@@ -116,19 +110,17 @@ json_t *local_clients_add(const struct cli *cli, const json_t *wish, struct pk_e
 
 static int tell_servers(const struct cluster *c, const json_t *revoked, struct pk_err *err)
 {
-	struct pk_buf lines = PK_BUF_INIT;
+	pk_buf_auto_t lines = PK_BUF_INIT;
 	int rc = 0;
 
 	DOC_EACH (id, revoked)
 		if (json_is_string(id.at))
 			pk_buf_printf(&lines, "%s\n", json_string_value(id.at));
 	for (size_t i = 0; rc == 0 && i < c->count; i++) {
-		char *name = pk_asprintf("server.%d/revoked", c->servers[i].id);
+		pk_text_auto_t *name = pk_asprintf("server.%d/revoked", c->servers[i].id);
 
 		rc = cluster_secure_write(c, name, &lines, err);
-		free(name);
 	}
-	pk_buf_release(&lines);
 	return rc;
 }
 

@@ -12,23 +12,20 @@
 
 static bool move_entry(const char *from_dir, const char *to_dir, const char *name)
 {
-	char *from = pk_asprintf("%s/%s", from_dir, name), *to = pk_asprintf("%s/%s", to_dir, name);
-	char *parent = pk_strndup(to, (size_t)(strrchr(to, '/') - to));
-	bool moved = access(from, F_OK) == 0 && pk_dir_make(parent, FILE_DIR_MODE, NULL) == 0 &&
-		     rename(from, to) == 0;
+	pk_text_auto_t *from = pk_asprintf("%s/%s", from_dir, name),
+		       *to = pk_asprintf("%s/%s", to_dir, name);
+	pk_text_auto_t *parent = pk_strndup(to, (size_t)(strrchr(to, '/') - to));
 
-	free(from);
-	free(to);
-	free(parent);
-	return moved;
+	return access(from, F_OK) == 0 && pk_dir_make(parent, FILE_DIR_MODE, NULL) == 0 &&
+	       rename(from, to) == 0;
 }
 
 /* Reservations name ports, so they hold only for an agent that keeps its resources. */
 static void carry_volumes(const struct cluster *old, const struct cluster *c, size_t i,
 			  struct pk_buf *told)
 {
-	char *from = daemon_work_dir(old, i), *to = daemon_work_dir(c, i);
-	char *volumes = pk_asprintf("%s/volumes", from);
+	pk_text_auto_t *from = daemon_work_dir(old, i), *to = daemon_work_dir(c, i);
+	pk_text_auto_t *volumes = pk_asprintf("%s/volumes", from);
 
 	if (strcmp(old->servers[i].resources, c->servers[i].resources) == 0) {
 		if (access(volumes, F_OK) != 0 || move_entry(from, to, "volumes"))
@@ -40,9 +37,6 @@ static void carry_volumes(const struct cluster *old, const struct cluster *c, si
 			"agent.%d has other resources than its original, so persistent volumes "
 			"start empty; their old data is in %s\n",
 			c->servers[i].id, volumes);
-	free(volumes);
-	free(from);
-	free(to);
 }
 
 void cluster_copy_begin(struct cluster *c, struct pk_buf *told)
@@ -77,7 +71,7 @@ static int32_t copy_nodes(struct zks *z, const struct walk_node *nodes, size_t c
 			zks_answer_take, &read[i]);
 	for (size_t i = 0; i < count; i++) {
 		int32_t got = zks_wait(z, &read[i]);
-		char *path = pk_asprintf("%s%s", to, nodes[i].path + strlen(from));
+		pk_text_auto_t *path = pk_asprintf("%s%s", to, nodes[i].path + strlen(from));
 
 		if (got != ZK_OK || nodes[i].stat.ephemeral_owner != 0)
 			made[i] = (struct zks_answer){ .done = true,
@@ -86,7 +80,6 @@ static int32_t copy_nodes(struct zks *z, const struct walk_node *nodes, size_t c
 			zkc_create(zks_client(z), pk_bytes_str(path), pk_buf_bytes(&read[i].data),
 				   zk_acls_open(), ZK_CREATE_PERSISTENT, 0, zks_answer_take,
 				   &made[i]);
-		free(path);
 	}
 	for (size_t i = 0; i < count; i++) {
 		int32_t one = zks_wait(z, &made[i]);
@@ -102,8 +95,8 @@ static int32_t copy_nodes(struct zks *z, const struct walk_node *nodes, size_t c
 
 static int copy_tree(struct zks *z, const struct cluster *c, const char *root, struct pk_err *err)
 {
-	char *from = daemon_generation_name(root, c->generation - c->generations_behind);
-	char *to = daemon_generation_name(root, c->generation);
+	pk_text_auto_t *from = daemon_generation_name(root, c->generation - c->generations_behind);
+	pk_text_auto_t *to = daemon_generation_name(root, c->generation);
 	struct walk w = { 0 };
 	int32_t code = zks_walk(z, from, 0, &w);
 
@@ -116,8 +109,6 @@ static int copy_tree(struct zks *z, const struct cluster *c, const char *root, s
 			       : pk_err_set(err, PK_EIO, "copy %s to %s in the store: %s", from, to,
 					    zk_error_name(code));
 	walk_release(&w);
-	free(from);
-	free(to);
 	return rc;
 }
 

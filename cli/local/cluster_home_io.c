@@ -17,38 +17,30 @@
 
 static int read_cfg(const struct cluster *c, size_t i, struct pk_buf *text, struct pk_err *err)
 {
-	char *path = cluster_server_path(c, i, "zoo.cfg");
-	int rc = pk_file_read(path, CFG_BYTES_MAX, text, err);
+	pk_text_auto_t *path = cluster_server_path(c, i, "zoo.cfg");
 
-	free(path);
-	return rc;
+	return pk_file_read(path, CFG_BYTES_MAX, text, err);
 }
 
 /* Returns a setting of server i (owned), or NULL when there is none. */
 static char *setting(const struct cluster *c, size_t i, const char *key)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	char *value = read_cfg(c, i, &text, NULL) == 0 ? zoo_cfg_get(pk_buf_bytes(&text), key)
-						       : NULL;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
-	pk_buf_release(&text);
-	return value;
+	return read_cfg(c, i, &text, NULL) == 0 ? zoo_cfg_get(pk_buf_bytes(&text), key) : NULL;
 }
 
 static int edit_cfg(const struct cluster *c, size_t i, zoo_cfg_edit_f *edit, void *owner,
 		    struct pk_err *err)
 {
-	struct pk_buf old = PK_BUF_INIT, new = PK_BUF_INIT;
-	char *path = cluster_server_path(c, i, "zoo.cfg");
+	pk_buf_auto_t old = PK_BUF_INIT, new = PK_BUF_INIT;
+	pk_text_auto_t *path = cluster_server_path(c, i, "zoo.cfg");
 	int rc = read_cfg(c, i, &old, err);
 
 	if (rc == 0)
 		rc = zoo_cfg_edit(pk_buf_bytes(&old), edit, owner, &new, err);
 	if (rc > 0)
 		rc = file_write(path, pk_buf_bytes(&new), err);
-	pk_buf_release(&old);
-	pk_buf_release(&new);
-	free(path);
 	return rc == 0 ? 0 : pk_err_wrap(err, "server %d", c->servers[i].id);
 }
 
@@ -74,10 +66,9 @@ static void read_ports(struct cluster *c)
 			      { "metricsProvider.httpPort", &s->ports[CLUSTER_METRICS_PORT] } };
 
 		for (size_t k = 0; k < PK_COUNT(ports); k++) {
-			char *text = setting(c, i, ports[k].key);
+			pk_text_auto_t *text = setting(c, i, ports[k].key);
 
 			read_port(text, ports[k].port);
-			free(text);
 		}
 	}
 }
@@ -104,11 +95,9 @@ static char *root_of_data(const struct cluster *c, size_t i)
 
 static bool exists_in(const char *dir, const char *name)
 {
-	char *path = pk_asprintf("%s/%s", dir, name);
-	bool there = access(path, F_OK) == 0;
+	pk_text_auto_t *path = pk_asprintf("%s/%s", dir, name);
 
-	free(path);
-	return there;
+	return access(path, F_OK) == 0;
 }
 
 static bool has_data(const char *dir)
@@ -120,20 +109,16 @@ static bool has_data(const char *dir)
  * accounts for. */
 static bool stray_data(const struct cluster *c, size_t i, const char *old)
 {
-	char *there = pk_asprintf("%s/server.%d/data", old, c->servers[i].id);
-	bool stray = c->home_path == NULL && !exists_in(old, "cluster.json") && has_data(there);
+	pk_text_auto_t *there = pk_asprintf("%s/server.%d/data", old, c->servers[i].id);
 
-	free(there);
-	return stray;
+	return c->home_path == NULL && !exists_in(old, "cluster.json") && has_data(there);
 }
 
 static bool data_here(const struct cluster *c, size_t i)
 {
-	char *here = cluster_server_path(c, i, "data");
-	bool there = has_data(here);
+	pk_text_auto_t *here = cluster_server_path(c, i, "data");
 
-	free(here);
-	return there;
+	return has_data(here);
 }
 
 /* Returns the owned path that this folder was moved or copied from, or NULL if it is where it
@@ -224,7 +209,7 @@ static int check_outside(const struct cluster *c, size_t i, const char *old, str
 	int rc = 0;
 
 	for (size_t k = 0; rc == 0 && k < PK_COUNT(keys); k++) {
-		char *value = setting(c, i, keys[k]);
+		pk_text_auto_t *value = setting(c, i, keys[k]);
 
 		if (value != NULL && *value == '/')
 			rc = pk_err_set(
@@ -232,7 +217,6 @@ static int check_outside(const struct cluster *c, size_t i, const char *old, str
 				"this is a copy of %s, and %s=%s in its server.%d/zoo.cfg is "
 				"the original's: give the copy a directory of its own",
 				old, keys[k], value, c->servers[i].id);
-		free(value);
 	}
 	return rc;
 }
@@ -282,7 +266,7 @@ static bool edit_ports(void *owner, const char *key, const char *old, struct pk_
 		ours = ours || strcmp(key, keys[i]) == 0;
 	for (const char *at = old; ours && *at != '\0';) {
 		size_t len = strcspn(at, ":;|");
-		char *part = pk_strndup(at, len);
+		pk_text_auto_t *part = pk_strndup(at, len);
 		uint16_t port = 0;
 
 		read_port(part, &port);
@@ -290,7 +274,6 @@ static bool edit_ports(void *owner, const char *key, const char *old, struct pk_
 			pk_buf_printf(value, "%u", port_now(p, port));
 		else
 			pk_buf_add_str(value, part);
-		free(part);
 		at += len;
 		if (*at != '\0')
 			pk_buf_add(value, at++, 1);
@@ -363,8 +346,8 @@ static void settle_daemons(struct cluster *c, bool original_exists, struct pk_bu
 
 int cluster_settle(struct cluster *c, struct pk_buf *told, struct pk_err *err)
 {
-	char *old = old_home(c);
-	char *root = root_of_data(c, 0);
+	pk_text_auto_t *old = old_home(c);
+	pk_text_auto_t *root = root_of_data(c, 0);
 	bool named = root != NULL && file_id_same(file_id_of(root), file_id_of(c->dir));
 	bool copy = old != NULL && exists_in(old, "cluster.json");
 	int rc = old != NULL ? settle_paths(c, old, copy, err) : 0;
@@ -375,7 +358,5 @@ int cluster_settle(struct cluster *c, struct pk_buf *told, struct pk_err *err)
 		settle_daemons(c, copy, told);
 	if (rc == 0) /* under the name that zoo.cfg has for it, if it does */
 		cluster_set_home(c, named ? root : c->dir);
-	free(old);
-	free(root);
 	return rc;
 }

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/ports.h"
 #include "cli/local/cluster_secure_io.h"
-#include "cli/local/zoo_cfg.h"
 
 #define BLOCK_STEP     1000 /* between blocks of ports that are tried */
 #define BLOCK_FIRST    USUAL_PORT_STORE
@@ -72,8 +71,8 @@ int cluster_ports_choose(struct cluster *c, int base_port, struct pk_err *err)
 
 int cluster_make_data(const struct cluster *c, size_t i, struct pk_err *err)
 {
-	char *data = cluster_server_path(c, i, "data");
-	char *myid = cluster_server_path(c, i, "data/myid");
+	pk_text_auto_t *data = cluster_server_path(c, i, "data");
+	pk_text_auto_t *myid = cluster_server_path(c, i, "data/myid");
 	char number[16];
 	int rc = 0;
 
@@ -83,8 +82,6 @@ int cluster_make_data(const struct cluster *c, size_t i, struct pk_err *err)
 		if (rc == 0)
 			rc = file_write(myid, pk_bytes_str(number), err);
 	}
-	free(data);
-	free(myid);
 	return rc;
 }
 
@@ -92,8 +89,8 @@ static int write_config(const struct cluster *c, size_t i, const struct pk_strs 
 			struct pk_err *err)
 {
 	const struct cluster_server *s = &c->servers[i];
-	struct pk_buf text = PK_BUF_INIT;
-	char *cfg = cluster_server_path(c, i, "zoo.cfg");
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *cfg = cluster_server_path(c, i, "zoo.cfg");
 	int rc = cluster_make_data(c, i, err);
 
 	pk_buf_printf(
@@ -124,8 +121,6 @@ static int write_config(const struct cluster *c, size_t i, const struct pk_strs 
 		pk_buf_printf(&text, "%s\n", lines->items[n]);
 	if (rc == 0)
 		rc = file_write(cfg, pk_buf_bytes(&text), err);
-	pk_buf_release(&text);
-	free(cfg);
 	return rc;
 }
 

@@ -28,14 +28,11 @@ static bool has_our_data(const struct cluster *c, size_t i, struct pk_buf *conf,
 	struct pk_bytes data = value_of(conf, "dataDir=");
 	struct pk_bytes from = value_of(envi, "user.dir=");
 	bool whole = data.len > 0 && data.data[0] == '/';
-	char *there = pk_asprintf("%.*s/%.*s", whole ? 0 : (int)from.len, from.data, (int)data.len,
-				  data.data);
-	char *here = cluster_server_path(c, i, "data");
-	bool same = data.len > 0 && file_id_same(file_id_of(there), file_id_of(here));
+	pk_text_auto_t *there = pk_asprintf("%.*s/%.*s", whole ? 0 : (int)from.len, from.data,
+					    (int)data.len, data.data);
+	pk_text_auto_t *here = cluster_server_path(c, i, "data");
 
-	free(there);
-	free(here);
-	return same;
+	return data.len > 0 && file_id_same(file_id_of(there), file_id_of(here));
 }
 
 size_t cluster_meet(struct cluster *c, struct net_loop *l)

@@ -20,31 +20,25 @@ static char *path_of(const struct cluster *c, const char *name)
 
 static bool has(const struct cluster *c, const char *name)
 {
-	char *path = path_of(c, name);
-	bool there = access(path, F_OK) == 0;
+	pk_text_auto_t *path = path_of(c, name);
 
-	free(path);
-	return there;
+	return access(path, F_OK) == 0;
 }
 
 int cluster_secure_read(const struct cluster *c, const char *name, struct pk_buf *out,
 			struct pk_err *err)
 {
-	char *path = path_of(c, name);
-	int rc = pk_file_read(path, FILE_BYTES_MAX, out, err);
+	pk_text_auto_t *path = path_of(c, name);
 
-	free(path);
-	return rc;
+	return pk_file_read(path, FILE_BYTES_MAX, out, err);
 }
 
 int cluster_secure_write(const struct cluster *c, const char *name, const struct pk_buf *secret,
 			 struct pk_err *err)
 {
-	char *path = path_of(c, name);
-	int rc = pk_file_replace(path, pk_buf_bytes(secret), 0600, true, err);
+	pk_text_auto_t *path = path_of(c, name);
 
-	free(path);
-	return rc;
+	return pk_file_replace(path, pk_buf_bytes(secret), 0600, true, err);
 }
 
 bool cluster_is_secure(const struct cluster *c)
@@ -86,12 +80,11 @@ static int issue(const struct cluster *c, enum trust_kind kind, struct pk_buf *a
 
 static struct keyring *load_keyring(const struct cluster *c, struct pk_err *err)
 {
-	struct pk_buf key = PK_BUF_INIT;
+	pk_buf_auto_t key = PK_BUF_INIT;
 	struct keyring *keyring = NULL;
 
 	if (cluster_secure_read(c, "cluster.key", &key, err) == 0)
 		keyring = keyring_new((const char *const[]){ pk_buf_str(&key) }, 1, err);
-	pk_buf_release(&key);
 	return keyring;
 }
 
@@ -99,8 +92,8 @@ static struct keyring *load_keyring(const struct cluster *c, struct pk_err *err)
 static int write_dir(const struct cluster *c, const char *name, enum trust_kind kind,
 		     struct trust_cluster *settings, struct pk_err *err)
 {
-	struct pk_buf authority = PK_BUF_INIT, identity = PK_BUF_INIT;
-	char *dir = path_of(c, name), *last = pk_asprintf("%s/cluster.json", name);
+	pk_buf_auto_t authority = PK_BUF_INIT, identity = PK_BUF_INIT;
+	pk_text_auto_t *dir = path_of(c, name), *last = pk_asprintf("%s/cluster.json", name);
 	struct keyring *keyring = NULL;
 	bool is_new = !has(c, last);
 	int rc = is_new ? issue(c, kind, &authority, &identity, err) : 0;
@@ -117,10 +110,6 @@ static int write_dir(const struct cluster *c, const char *name, enum trust_kind 
 							    .keyring = keyring },
 				     err);
 	keyring_free(keyring);
-	pk_buf_release(&authority);
-	pk_buf_release(&identity);
-	free(dir);
-	free(last);
 	return rc;
 }
 
@@ -130,8 +119,8 @@ int cluster_secure_found(const struct cluster *c, struct pk_err *err)
 		return 0;
 	/* The client ports serve TLS themselves: 2281 is the first server's port for its peers. */
 	struct trust_cluster settings = { .store_tls_port = TRUST_STORE_PORT };
-	struct pk_buf authority = PK_BUF_INIT, key = PK_BUF_INIT;
-	char *dir = path_of(c, "");
+	pk_buf_auto_t authority = PK_BUF_INIT, key = PK_BUF_INIT;
+	pk_text_auto_t *dir = path_of(c, "");
 	int rc = 0;
 
 	trust_node_id_make(settings.cluster_id);
@@ -141,9 +130,6 @@ int cluster_secure_found(const struct cluster *c, struct pk_err *err)
 	    cluster_secure_write(c, "cluster.key", &key, err) != 0 ||
 	    write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err) != 0)
 		rc = err->code;
-	pk_buf_release(&authority);
-	pk_buf_release(&key);
-	free(dir);
 	return rc;
 }
 
@@ -162,7 +148,7 @@ static void list_gateways(const struct cluster *c, struct trust_cluster *setting
 
 int cluster_secure_update(const struct cluster *c, size_t wanted, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct trust_cluster settings = { 0 };
 
 	if (!cluster_is_secure(c))
@@ -174,13 +160,11 @@ int cluster_secure_update(const struct cluster *c, size_t wanted, struct pk_err 
 	if (rc == 0)
 		rc = write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err);
 	for (size_t i = 0; rc == 0 && i < cluster_total(c); i++) {
-		char *name = name_of(&c->servers[i]);
+		pk_text_auto_t *name = name_of(&c->servers[i]);
 
 		if (i < c->count || i == wanted || has(c, name))
 			rc = write_dir(c, name, kind_of(&c->servers[i]), &settings, err);
-		free(name);
 	}
-	pk_buf_release(&text);
 	return rc;
 }
 
@@ -190,12 +174,11 @@ struct net_tls *cluster_admin_tls(const struct cluster *c)
 
 	if (!cluster_is_secure(c))
 		return NULL;
-	char *ca = path_of(c, "admin/ca.pem"), *identity = path_of(c, "admin/identity.pem");
+	pk_text_auto_t *ca = path_of(c, "admin/ca.pem"),
+		       *identity = path_of(c, "admin/identity.pem");
 	struct net_tls *tls = net_tls_new(
 		&(struct net_tls_opts){ .cert_file = identity, .trust_file = ca }, &err);
 	if (tls == NULL)
 		cli_note("going on without the administrator's certificate: %s", err.text);
-	free(ca);
-	free(identity);
 	return tls;
 }

@@ -42,23 +42,19 @@ char *daemon_generation_name(const char *name, int generation)
 
 char *daemon_zk_url(const struct cluster *c, const char *root)
 {
-	struct pk_buf servers = PK_BUF_INIT;
-	char *path = daemon_generation_name(root, c->generation);
+	pk_buf_auto_t servers = PK_BUF_INIT;
+	pk_text_auto_t *path = daemon_generation_name(root, c->generation);
 
 	cluster_connect_string(c, &servers);
-	char *url = pk_asprintf("zk://%s/%s", pk_buf_str(&servers), path);
-	pk_buf_release(&servers);
-	free(path);
-	return url;
+
+	return pk_asprintf("zk://%s/%s", pk_buf_str(&servers), path);
 }
 
 char *daemon_work_dir(const struct cluster *c, size_t i)
 {
-	char *name = daemon_generation_name("work", c->generation);
-	char *path = cluster_server_path(c, i, name);
+	pk_text_auto_t *name = daemon_generation_name("work", c->generation);
 
-	free(name);
-	return path;
+	return cluster_server_path(c, i, name);
 }
 
 /* ---- an agent's share ---- */
@@ -100,10 +96,9 @@ void daemons_share_machine(struct cluster *c)
 
 static void flag(struct pk_strs *out, const char *name, const char *value)
 {
-	char *text = pk_asprintf("--%s=%s", name, value);
+	pk_text_auto_t *text = pk_asprintf("--%s=%s", name, value);
 
 	pk_strs_add(out, pk_bytes_str(text));
-	free(text);
 }
 
 static void flag_take(struct pk_strs *out, const char *name, char *value)
@@ -224,7 +219,7 @@ static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 /* Names the HTTP ports of a kind that no election lists. */
 static void addresses_flag(const struct cluster *c, enum daemon_id kind, struct pk_strs *out)
 {
-	struct pk_buf list = PK_BUF_INIT;
+	pk_buf_auto_t list = PK_BUF_INIT;
 
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		if (c->servers[i].kind == &daemon_kinds[kind])
@@ -233,7 +228,6 @@ static void addresses_flag(const struct cluster *c, enum daemon_id kind, struct 
 	}
 	if (list.len > 0)
 		flag(out, pk_daemons[kind].service, pk_buf_str(&list));
-	pk_buf_release(&list);
 }
 
 static void gateway_flags(const struct cluster *c, size_t i, struct pk_strs *out)
@@ -276,13 +270,12 @@ static void network_flags(const struct cluster *c, size_t i, struct pk_strs *out
 
 static void network_announce(const struct cluster *c, size_t i)
 {
-	char *address = up_network_address();
+	pk_text_auto_t *address = up_network_address();
 
 	if (proc_alive(&c->servers[i].proc))
 		printf("network     the overlay dcos; its name server and published UDP ports are "
 		       "at %s\n",
 		       address);
-	free(address);
 }
 
 static void master_announce(const struct cluster *c, size_t i)
@@ -293,17 +286,14 @@ static void master_announce(const struct cluster *c, size_t i)
 
 static void agent_announce(const struct cluster *c, size_t i)
 {
-	char *work = daemon_work_dir(c, i);
-	char *path = pk_asprintf("%s/containerizer/features", work);
-	struct pk_buf text = PK_BUF_INIT;
+	pk_text_auto_t *work = daemon_work_dir(c, i);
+	pk_text_auto_t *path = pk_asprintf("%s/containerizer/features", work);
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (pk_file_read(path, FEATURES_BYTES_MAX, &text, NULL) == 0) {
 		text.len = pk_text_line(pk_buf_bytes(&text)).len;
 		printf("containers  %s\n", pk_buf_str(&text));
 	}
-	pk_buf_release(&text);
-	free(path);
-	free(work);
 }
 
 static void marathon_announce(const struct cluster *c, size_t i)

@@ -24,7 +24,7 @@ static bool is_agent(const struct cluster *c, size_t i)
 /* Returns how many tasks the master knows; *asked: it took a kill for each. */
 static size_t kill_tasks(struct remote *r, bool *asked)
 {
-	json_t *tasks = NULL;
+	json_auto_t *tasks = NULL;
 	size_t count = 0;
 
 	*asked = r->masters.count > 0 && task_list(r, &tasks) == 0;
@@ -34,30 +34,26 @@ static size_t kill_tasks(struct remote *r, bool *asked)
 		count++;
 		*asked = *asked && task_kill(r, task.at) != PK_ETIMEDOUT;
 	}
-	json_decref(tasks);
 	return count;
 }
 
 /* Signal 0 only counts. */
 static size_t signal_sandboxes(const struct cluster *c, size_t i, int signum)
 {
-	char *work = daemon_work_dir(c, i);
-	size_t count = proc_signal_sandboxes(work, signum);
+	pk_text_auto_t *work = daemon_work_dir(c, i);
 
-	free(work);
-	return count;
+	return proc_signal_sandboxes(work, signum);
 }
 
 /* Containers outlast their processes by the moment that mounts and cgroups take to go. */
 static size_t count_left(const struct cluster *c, size_t i, struct remote *r)
 {
 	struct peer agent = remote_local_peer(r, c->servers[i].ports[DAEMON_HTTP_PORT]);
-	json_t *containers = NULL;
+	json_auto_t *containers = NULL;
 
 	pk_ignore(remote_ask(r, &agent, &(struct request){ .target = "/containers" }, &containers),
 		  "then the processes tell");
 	size_t count = json_array_size(containers);
-	json_decref(containers);
 	return count > 0 ? count : signal_sandboxes(c, i, 0);
 }
 

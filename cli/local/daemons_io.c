@@ -34,11 +34,10 @@ int daemons_add(struct cluster *c, enum daemon_id kind, size_t count, struct pk_
 	if (have >= count)
 		return 0;
 	for (size_t i = 0; i < PK_COUNT(needed) && needed[i] != NULL; i++) {
-		char *path = NULL;
+		pk_text_auto_t *path = NULL;
 
 		if (pk_program_find(needed[i], &path, err) != 0)
 			return PK_ENOENT;
-		free(path);
 	}
 	if (c->daemon_count + count - have > CLUSTER_DAEMONS_MAX)
 		return pk_err_set(err, PK_ELIMIT, "more than %d daemons", CLUSTER_DAEMONS_MAX);
@@ -130,7 +129,7 @@ static void flags_add_line(struct pk_strs *flags, const char *text)
 
 	if (trimmed.len == 0 || trimmed.data[0] == '#')
 		return;
-	char *line = pk_strndup((const char *)trimmed.data, trimmed.len);
+	pk_text_auto_t *line = pk_strndup((const char *)trimmed.data, trimmed.len);
 	const char *name = line + strspn(line, "-");
 	int name_len = (int)strcspn(name, "= \t");
 	const char *rest = name + name_len;
@@ -138,13 +137,12 @@ static void flags_add_line(struct pk_strs *flags, const char *text)
 
 	flags_set(flags, pk_asprintf("--%.*s%s%.*s", name_len, name, *rest != '\0' ? "=" : "",
 				     (int)value.len, (const char *)value.data));
-	free(line);
 }
 
 static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flags,
 			 struct pk_err *err)
 {
-	char *path = cluster_server_path(c, i, "flags");
+	pk_text_auto_t *path = cluster_server_path(c, i, "flags");
 	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
 	int rc = pk_file_read(path, FLAGS_BYTES_MAX, &raw, err);
 
@@ -155,7 +153,6 @@ static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flag
 		flags_add_line(flags, strsep(&rest, "\r\n"));
 	pk_buf_release(&raw);
 	pk_buf_release(&text);
-	free(path);
 	return rc == PK_ENOENT ? 0 : rc;
 }
 
@@ -176,12 +173,11 @@ static void change_mode(const char *path, mode_t add, mode_t remove)
 /* Lets other users pass through to their tasks' sandboxes, without listing the folders. The agent's flags may hold secrets. */
 static void open_way_to_sandboxes(const struct cluster *c, size_t i, const char *directory)
 {
-	char *flags = cluster_server_path(c, i, "flags");
+	pk_text_auto_t *flags = cluster_server_path(c, i, "flags");
 
 	change_mode(flags, 0, S_IRWXO);
 	change_mode(directory, S_IXOTH, 0);
 	change_mode(c->dir, S_IXOTH, 0);
-	free(flags);
 }
 
 static int spawn(struct cluster *c, size_t i, const char *program, const char *extra,
@@ -189,17 +185,16 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 {
 	const struct cluster_server *s = &c->servers[i];
 	json_auto_t *defaults = machine_flags(s->kind->daemon);
-	struct pk_strs words = PK_STRS_INIT;
+	pk_strs_auto_t words = PK_STRS_INIT;
 	const char *name;
 	json_t *value;
 
 	pk_strs_add(&words, pk_bytes_str(program));
 	s->kind->flags(c, i, &words);
 	if (cluster_is_secure(c)) {
-		char *dir = cluster_secure_dir(c, i);
+		pk_text_auto_t *dir = cluster_secure_dir(c, i);
 
 		flags_set(&words, pk_asprintf("--security_dir=%s/%s", c->dir, dir));
-		free(dir);
 	}
 	json_object_foreach (defaults, name, value)
 		flags_set(&words, pk_asprintf("--%s=%s", name, json_string_value(value)));
@@ -210,7 +205,6 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 		flags_set(&words, pk_strdup(extra));
 	if (rc == 0)
 		rc = cluster_spawn(c, i, &words, r->loop, &r->err);
-	pk_strs_release(&words);
 	return rc;
 }
 
@@ -218,8 +212,8 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 static int daemon_start(struct cluster *c, size_t i, const char *extra, struct remote *r)
 {
 	struct cluster_server *s = &c->servers[i];
-	char *folder = cluster_server_path(c, i, "");
-	char *program = NULL;
+	pk_text_auto_t *folder = cluster_server_path(c, i, "");
+	pk_text_auto_t *program = NULL;
 	int rc = pk_program_find(s->kind->daemon->program, &program, &r->err);
 
 	if (rc == 0)
@@ -234,8 +228,6 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 		rc = spawn(c, i, program, extra, r);
 	if (rc == 0)
 		rc = cluster_save(c, &r->err); /* at once, so that no process runs unrecorded */
-	free(program);
-	free(folder);
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s.%d", s->kind->daemon->service, s->id);
 }
 
@@ -361,7 +353,7 @@ int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r, int6
 /* The master would wait ten minutes for the former identity of an agent that was reset or copied. */
 static void retire_replaced_agents(const struct cluster *c, struct remote *r)
 {
-	json_t *agents = NULL, *active = json_object();
+	json_auto_t *agents = NULL, *active = json_object();
 
 	remote_use_cluster(r, c);
 	pk_ignore(agent_list(r, &agents), "then the master's timeout does it");
@@ -377,8 +369,6 @@ static void retire_replaced_agents(const struct cluster *c, struct remote *r)
 		json_t *id = json_pack("{s:{s:s}}", "agent_id", "value", value_str(agent.at, "id"));
 		pk_ignore(remote_master_call(r, "MARK_AGENT_GONE", id, NULL), "the same");
 	}
-	json_decref(agents);
-	json_decref(active);
 }
 
 /* The scheduler is given the gateway's port, and the gateway the forwarder's, before those start. */

@@ -18,7 +18,7 @@ enum daemon_state daemon_probe(struct remote *r, const struct cluster_server *s)
 {
 	struct peer peer = remote_local_peer(r, s->ports[DAEMON_HTTP_PORT]);
 	int64_t timeout_ms = r->timeout_ms;
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 
 	if (!proc_alive(&s->proc))
 		return DAEMON_DOWN;
@@ -30,7 +30,6 @@ enum daemon_state daemon_probe(struct remote *r, const struct cluster_server *s)
 		      (s->kind->proof == NULL || is_set(value_at(answer, s->kind->proof)));
 
 	r->timeout_ms = timeout_ms;
-	json_decref(answer);
 	if (r->status == 0)
 		return DAEMON_SILENT;
 	return proven ? DAEMON_ACTIVE : DAEMON_INACTIVE;

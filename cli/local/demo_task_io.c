@@ -37,7 +37,7 @@ static int start_missing(struct cluster *c, struct remote *r)
 
 static int start_task(struct remote *r)
 {
-	json_t *scalars = json_pack("{s:f, s:i}", "cpus", 0.1, "mem", 32);
+	json_auto_t *scalars = json_pack("{s:f, s:i}", "cpus", 0.1, "mem", 32);
 	struct launch_spec spec = {
 		.framework = launch_framework(TASK_DETACHED_FRAMEWORK, "*", FAILOVER_S),
 		.tasks = json_pack("[{s:s, s:{s:s}, s:{s:s}, s:o}]", "name", TASK_ID, "task_id",
@@ -50,17 +50,15 @@ static int start_task(struct remote *r)
 	int rc = launch_open(&l, r, &spec);
 
 	while (rc == 0 && !running) {
-		json_t *status = NULL;
+		json_auto_t *status = NULL;
 
 		rc = launch_next(l, &status);
 		running = value_is(status, "state", "TASK_RUNNING");
 		if (rc == 0 && launch_over(l))
 			rc = pk_err_set(&r->err, PK_ESTATE, "the task ended: %s",
 					value_str(status, "message"));
-		json_decref(status);
 	}
 	launch_close(l, running);
-	json_decref(scalars);
 	return rc;
 }
 
@@ -111,12 +109,11 @@ static int kill_agent(struct cluster *c, struct remote *r)
 static int kill_master(struct cluster *c, struct remote *r)
 {
 	int64_t begin_us = net_now_fresh_us();
-	json_t *task = NULL;
+	json_auto_t *task = NULL;
 	int rc = kill_active(c, r, DAEMON_MASTER, "the leading master");
 
 	if (rc == 0)
 		rc = find_running(r, &task);
-	json_decref(task);
 	if (rc != 0)
 		return rc;
 	demo_say(r->cli, "the other master leads and knows the task after %.1f s",
@@ -183,7 +180,7 @@ int demo_task_judge(struct cluster *c, struct remote *r)
 {
 	struct pk_buf written[OUTPUT_STREAMS] = { 0 };
 	struct output output = { 0 };
-	json_t *task = NULL;
+	json_auto_t *task = NULL;
 	int rc = start_missing(c, r);
 
 	if (rc == 0)
@@ -198,6 +195,5 @@ int demo_task_judge(struct cluster *c, struct remote *r)
 	output_release(&output, r);
 	pk_buf_release(&written[OUTPUT_STDOUT]);
 	pk_buf_release(&written[OUTPUT_STDERR]);
-	json_decref(task);
 	return rc;
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/local/cluster_home_io.h"
 #include "cli/local/cluster_meet_io.h"
 #include "cli/local/daemons_io.h"
 #include "cli/local/local_io.h"
@@ -35,7 +34,7 @@ static int check_unused(struct cluster *c, struct pk_err *err)
 static int stop_daemons(const struct cli *cli, struct cluster *c, struct pk_err *err)
 {
 	struct net_loop *l = net_loop_new(err);
-	struct pk_buf running = PK_BUF_INIT;
+	pk_buf_auto_t running = PK_BUF_INIT;
 
 	if (l == NULL)
 		return err->code;
@@ -46,7 +45,6 @@ static int stop_daemons(const struct cli *cli, struct cluster *c, struct pk_err 
 		printf("%zu task%s ended\n", tasks, plural(tasks));
 	if (running.len > 0)
 		printf("%s stopped\n", pk_buf_str(&running));
-	pk_buf_release(&running);
 	remote_release(&r);
 	net_loop_free(l);
 	return 0;

@@ -82,10 +82,9 @@ static bool names_daemon(const char *word)
 {
 	const char *dot = strchr(word, '.');
 	const char *number = dot != NULL ? dot + 1 : "";
-	char *kind = pk_strndup(word, strcspn(word, "."));
+	pk_text_auto_t *kind = pk_strndup(word, strcspn(word, "."));
 	bool known = daemon_kind_named(kind) != NULL || strcmp(kind, "server") == 0;
 
-	free(kind);
 	return word[strspn(word, DIGITS)] == '\0' ||
 	       (known && strlen(number) <= 3 && number[strspn(number, DIGITS)] == '\0');
 }
@@ -109,19 +108,14 @@ static int tails_open(const struct cli *c, const struct cluster *cluster, struct
 		      size_t *count)
 {
 	for (size_t i = 0; i < cluster_total(cluster); i++) {
-		char *path = cluster_server_path(cluster, i, "log");
+		pk_text_auto_t *path = cluster_server_path(cluster, i, "log");
 		struct tail *t = &tails[*count];
 
 		if (is_wanted(c, &cluster->servers[i])) {
 			*t = (struct tail){ .server = &cluster->servers[i],
 					    .fd = open(path, O_RDONLY | O_CLOEXEC) };
-			if (t->fd < 0) {
-				int status = cli_fail(c, CLI_FAILED, "%s: %s", path,
-						      strerror(errno));
-
-				free(path);
-				return status;
-			}
+			if (t->fd < 0)
+				return cli_fail(c, CLI_FAILED, "%s: %s", path, strerror(errno));
 			pk_ignore(lseek(t->fd,
 					lines_from(t->fd, c->set.lines >= 0 ? c->set.lines
 									    : LINES_DEFAULT),
@@ -129,7 +123,6 @@ static int tails_open(const struct cli *c, const struct cluster *cluster, struct
 				  "then all of it is shown");
 			++*count;
 		}
-		free(path);
 	}
 	return *count > 0
 		       ? CLI_OK

@@ -72,7 +72,7 @@ static int check_wishes(const struct cli *cli, const struct cluster *c, struct p
 static int up_again(const struct cli *cli, struct cluster *c, struct net_loop *l, const char *store,
 		    int64_t timeout_ms, size_t *started, struct pk_err *err)
 {
-	struct pk_buf told = PK_BUF_INIT;
+	pk_buf_auto_t told = PK_BUF_INIT;
 	int rc = check_wishes(cli, c, err);
 
 	if (rc == 0) {
@@ -85,7 +85,6 @@ static int up_again(const struct cli *cli, struct cluster *c, struct net_loop *l
 		rc = cluster_save(c, err);
 	if (rc == 0)
 		rc = local_up(c, l, store, timeout_ms, started, err);
-	pk_buf_release(&told);
 	return rc;
 }
 
@@ -154,11 +153,10 @@ static bool up_daemons(const struct cli *cli, struct cluster *c, struct net_loop
 
 static void say_daemons(const struct cluster *c)
 {
-	struct pk_buf running = PK_BUF_INIT;
+	pk_buf_auto_t running = PK_BUF_INIT;
 
 	daemons_describe(c, &running);
 	printf("on them     %s\n", pk_buf_str(&running));
-	pk_buf_release(&running);
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		if (c->servers[i].id == 1 && c->servers[i].kind->announce != NULL)
 			c->servers[i].kind->announce(c, i);
@@ -178,13 +176,13 @@ static void say_site(const struct cli *cli, const struct cluster *c)
 /* Names the first folder on the way to the sandboxes that other users cannot enter. */
 static void say_closed_folder(const struct cluster *c)
 {
-	char *path = realpath(c->dir, NULL);
+	pk_text_auto_t *path = realpath(c->dir, NULL);
 	size_t closed_len = 0;
 	struct stat st;
 
 	if (path == NULL)
 		return;
-	char *above = pk_strdup(path);
+	pk_text_auto_t *above = pk_strdup(path);
 
 	for (char *slash; (slash = strrchr(above, '/')) != NULL; *slash = '\0')
 		if (stat(above, &st) == 0 && !(st.st_mode & S_IXOTH))
@@ -193,14 +191,12 @@ static void say_closed_folder(const struct cluster *c)
 		printf("sandboxes   other users cannot enter %.*s, so only root's tasks can use "
 		       "$MESOS_SANDBOX; another --dir avoids that\n",
 		       (int)closed_len, path);
-	free(above);
-	free(path);
 }
 
 static void say_ready(const struct cli *cli, const struct cluster *c, bool with_daemons,
 		      bool was_up, double seconds, const char *password)
 {
-	struct pk_buf servers = PK_BUF_INIT;
+	pk_buf_auto_t servers = PK_BUF_INIT;
 	const char *bold = cli_colour(cli, CLI_BOLD), *plain = cli_colour(cli, CLI_PLAIN);
 
 	cluster_connect_string(c, &servers);
@@ -226,7 +222,6 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 	       "            zkCli.sh -server %s\n"
 	       "            paddock status; paddock down\n",
 	       with_daemons ? "paddock run 'echo hello'\n            " : "", pk_buf_str(&servers));
-	pk_buf_release(&servers);
 }
 
 int cmd_up(const struct cli *cli)
@@ -244,7 +239,7 @@ int cmd_up(const struct cli *cli)
 	struct net_loop *l = net_loop_new(&err);
 	int64_t begin_us = net_now_fresh_us();
 	int64_t timeout_ms = cli->set.timeout_ms > 30000 ? cli->set.timeout_ms : 30000;
-	char *store = NULL;
+	pk_text_auto_t *store = NULL;
 	size_t started = 0;
 	bool found = false;
 	int status = CLI_OK;
@@ -259,14 +254,13 @@ int cmd_up(const struct cli *cli)
 			   : local_make(&c, l, store, &cli->set, timeout_ms, &started, &err);
 	if (rc == 0) {
 		bool with_daemons = up_daemons(cli, &c, l, found, timeout_ms, &started);
-		struct pk_buf password = PK_BUF_INIT;
+		pk_buf_auto_t password = PK_BUF_INIT;
 
 		if (with_daemons && cluster_is_secure(&c) &&
 		    (rc = user_first_admin(cli, &c, l, timeout_ms, &password, &err)) != 0)
 			pk_buf_clear(&password);
 		say_ready(cli, &c, with_daemons, started == 0,
 			  (double)(net_now_fresh_us() - begin_us) / 1e6, pk_buf_str(&password));
-		pk_buf_release(&password);
 		/* A script that asks only for what `up` always gave keeps its status. */
 		status = !with_daemons && daemons_asked_for(&cli->set) ? CLI_FAILED : CLI_OK;
 		if (rc != 0)
@@ -276,7 +270,6 @@ int cmd_up(const struct cli *cli)
 		status = up_failed(cli, &c, found, started, &err);
 	}
 	cluster_release(&c);
-	free(store);
 	if (l != NULL)
 		net_loop_free(l);
 	return status;

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/system/program_path.h"
 #include "cli/local/daemons_io.h"
-#include "cli/local/local_io.h"
 
 #define FOLDER    "logs.1"
 #define FILE_URL  "file://"
@@ -45,10 +44,10 @@ static bool names_file(const char *value)
  * the cause itself. */
 static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 {
-	struct pk_strs argv = pk_strs_split(
+	pk_strs_auto_t argv = pk_strs_split(
 		"paddock-logs --check --agent_work_dir=/ --log_level=error", " ");
-	struct pk_buf flag = PK_BUF_INIT;
-	char *program = NULL;
+	pk_buf_auto_t flag = PK_BUF_INIT;
+	pk_text_auto_t *program = NULL;
 	int status = -1;
 	pid_t pid;
 
@@ -66,9 +65,6 @@ static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 			waitpid(pid, &status, 0) != pid || status != 0))
 		rc = pk_err_set(err, PK_EINVAL,
 				"paddock-logs refuses these --logs, so nothing was changed");
-	pk_strs_release(&argv);
-	pk_buf_release(&flag);
-	free(program);
 	return rc;
 }
 
@@ -109,16 +105,14 @@ static void add_line(struct pk_buf *out, struct setting s, const char *here)
 static int save(const char *folder, const char *path, const struct pk_strs *settings,
 		struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	char *here = getcwd(NULL, 0);
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *here = getcwd(NULL, 0);
 
 	for (size_t i = 0; i < settings->count; i++)
 		add_line(&text, setting_of(settings->items[i]), here);
 	int rc = pk_dir_make(folder, FILE_DIR_MODE, err);
 	if (rc == 0)
 		rc = pk_file_replace(path, pk_buf_bytes(&text), FILE_MODE, true, err);
-	pk_buf_release(&text);
-	free(here);
 	return rc;
 }
 
@@ -137,7 +131,8 @@ static int remove_forwarder(struct cluster *c, struct pk_err *err)
 
 int up_logs_plan(struct cluster *c, const struct pk_strs *settings, struct pk_err *err)
 {
-	char *folder = pk_asprintf("%s/" FOLDER, c->dir), *path = pk_asprintf("%s/flags", folder);
+	pk_text_auto_t *folder = pk_asprintf("%s/" FOLDER, c->dir),
+		       *path = pk_asprintf("%s/flags", folder);
 	bool had = daemons_count(c, DAEMON_LOGS) > 0;
 	int rc = 0;
 
@@ -146,8 +141,6 @@ int up_logs_plan(struct cluster *c, const struct pk_strs *settings, struct pk_er
 	else if (settings->count > 0)
 		rc = save(folder, path, settings, err);
 	bool wanted = access(path, F_OK) == 0;
-	free(folder);
-	free(path);
 	if (rc != 0)
 		return rc;
 	if (settings->count > 0 || !wanted)

@@ -10,7 +10,6 @@
 
 #include "base/mem.h"
 #include "base/system/program_path.h"
-#include "cli/local/cluster_home_io.h"
 #include "cli/local/local_io.h"
 #include "net/sockets/addr.h"
 #include "seed/packaged.h"
@@ -44,14 +43,11 @@ char *up_network_address(void)
 
 static int write_resolver(const struct cluster *c, struct pk_err *err)
 {
-	char *address = up_network_address(), *text = pk_asprintf("nameserver %s\n", address);
-	char *path = pk_asprintf("%s/" UP_NETWORK_RESOLVER, c->dir);
-	int rc = pk_file_replace(path, pk_bytes_str(text), 0644, false, err);
+	pk_text_auto_t *address = up_network_address(),
+		       *text = pk_asprintf("nameserver %s\n", address);
+	pk_text_auto_t *path = pk_asprintf("%s/" UP_NETWORK_RESOLVER, c->dir);
 
-	free(path);
-	free(text);
-	free(address);
-	return rc;
+	return pk_file_replace(path, pk_bytes_str(text), 0644, false, err);
 }
 
 static void remove_daemons_from(struct cluster *c, size_t first)
@@ -123,14 +119,13 @@ int up_network_ensure(struct remote *r)
 static bool remove_from_kernel(void)
 {
 	const char *argv[] = { "paddock-net", "--remove", "--log_level=warn", NULL };
-	char *program = NULL;
+	pk_text_auto_t *program = NULL;
 	int status = -1;
 	pid_t pid;
 
 	if (pk_program_find(argv[0], &program, &PK_ERR_INIT) == 0 &&
 	    posix_spawn(&pid, program, NULL, NULL, (char *const *)argv, environ) == 0)
 		waitpid(pid, &status, 0);
-	free(program);
 	return status == 0;
 }
 

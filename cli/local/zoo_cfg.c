@@ -51,7 +51,7 @@ static size_t line_bytes(struct pk_bytes text)
 int zoo_cfg_edit(struct pk_bytes text, zoo_cfg_edit_f *edit, void *owner, struct pk_buf *out,
 		 struct pk_err *err)
 {
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 	int changed = 0, rc = 0;
 
 	while (rc == 0 && text.len > 0) {
@@ -70,6 +70,5 @@ int zoo_cfg_edit(struct pk_bytes text, zoo_cfg_edit_f *edit, void *owner, struct
 		pk_properties_release(&p);
 		text = pk_bytes(text.data + line.len, text.len - line.len);
 	}
-	pk_buf_release(&value);
 	return rc == 0 ? changed : rc;
 }

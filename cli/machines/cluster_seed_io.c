@@ -63,14 +63,13 @@ static char *free_number(const struct newcomer *n)
 
 static char *running_controls(const struct fleet *f)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (const struct fleet_machine *m = f->machines; m < f->machines + f->count; m++)
 		if (m->is_control && m->status != NULL)
 			pk_buf_printf(&text, "%s%s", text.len > 0 ? "," : "", m->address);
-	char *list = pk_strdup(pk_buf_str(&text));
-	pk_buf_release(&text);
-	return list;
+
+	return pk_strdup(pk_buf_str(&text));
 }
 
 /* ---- the network ---- */
@@ -266,12 +265,11 @@ static int make_seed(struct newcomer *n, const struct pk_strs *places)
 int cmd_cluster_seed(struct remote *r)
 {
 	struct newcomer n = { .r = r, .seed = json_object() };
-	struct pk_strs places = PK_STRS_INIT;
+	pk_strs_auto_t places = PK_STRS_INIT;
 	int rc = founders_read_arguments(r, &places, n.seed);
 
 	if (rc == 0)
 		rc = make_seed(&n, &places);
-	pk_strs_release(&places);
 	fleet_release(&n.fleet);
 	json_decref(n.index);
 	json_decref(n.seed);

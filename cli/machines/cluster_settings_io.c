@@ -51,7 +51,7 @@ static void add_rows(const struct fleet *f, json_t *settings, bool is_of_cluster
 		const char *text = json_is_string(value) ? json_string_value(value) : "";
 		bool is_hidden = *text != '\0' &&
 				 (seed_is_secret(key, text) || seed_is_content(key));
-		char *id = pk_asprintf("%s=%s", key, text);
+		pk_text_auto_t *id = pk_asprintf("%s=%s", key, text);
 
 		if (json_object_get(rows, id) == NULL)
 			json_object_set_new(rows, id,
@@ -59,14 +59,13 @@ static void add_rows(const struct fleet *f, json_t *settings, bool is_of_cluster
 						      is_hidden ? NULL : text, "cluster",
 						      is_of_cluster, "machines",
 						      holders(f, key, value)));
-		free(id);
 	}
 }
 
 static void print_rows(const struct fleet *f, json_t *rows)
 {
 	struct table t = table_new("setting for on");
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	const char *id;
 	json_t *row;
 
@@ -80,7 +79,6 @@ static void print_rows(const struct fleet *f, json_t *rows)
 			   value_count(row, "machines") == f->count ? "all" : pk_buf_str(&names));
 	}
 	table_print(&t, "All settings have their defaults.");
-	pk_buf_release(&names);
 }
 
 static int show(const struct remote *r, const struct fleet *f)
@@ -175,14 +173,13 @@ static int await_trial(struct remote *r, const struct fleet_machine *m, const js
 static int change_machine(struct rollout *job, const struct fleet_machine *m, const json_t *changes)
 {
 	const struct node_request restart = { .method = "POST", .target = "/v1/settings/apply" };
-	struct pk_buf lines = PK_BUF_INIT;
+	pk_buf_auto_t lines = PK_BUF_INIT;
 	struct remote *r = job->r;
 
 	if (json_object_size(changes) == 0)
 		return 0;
 	changes_format(changes, &lines);
 	int rc = node_settings_send(r, m->address, pk_buf_bytes(&lines));
-	pk_buf_release(&lines);
 	json_auto_t *status = rc == 0 ? node_status(r, m->address) : NULL;
 	if (status == NULL)
 		return r->err.code;

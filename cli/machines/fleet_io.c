@@ -62,7 +62,7 @@ static void list_machines(struct remote *r, const json_t *status, struct fleet *
 
 static int ask_machine(struct remote *r, struct fleet_machine *m)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	cli_progress("asking %s", m->name);
 	m->status = node_status(r, m->address);
@@ -70,7 +70,6 @@ static int ask_machine(struct remote *r, struct fleet_machine *m)
 	    node_ask(r, m->address, (struct node_request){ .target = SHARED_ROUTE }, &text) == 0)
 		m->settings = value_parse(pk_buf_bytes(&text), &r->err);
 	cli_progress_end();
-	pk_buf_release(&text);
 	return m->status == NULL || m->settings != NULL ? 0 : r->err.code;
 }
 

@@ -25,7 +25,7 @@ static int set_own(struct remote *r, json_t *seed, const char *key, char *value)
 static int place_node(struct remote *r, const char *word, size_t number, json_t *seed)
 {
 	const char *at = strchr(word, '@'), *address = at != NULL ? at + 1 : word;
-	char *key = pk_asprintf("net.%s.address", r->cli->set.founder_link);
+	pk_text_auto_t *key = pk_asprintf("net.%s.address", r->cli->set.founder_link);
 	int rc = set_own(r, seed, "name",
 			 at != NULL ? pk_strndup(word, (size_t)(at - word))
 				    : pk_asprintf("n%zu", number));
@@ -34,7 +34,6 @@ static int place_node(struct remote *r, const char *word, size_t number, json_t 
 		rc = set_own(r, seed, "address", pk_strndup(address, strcspn(address, "/")));
 	if (rc == 0 && strchr(address, '/') != NULL)
 		rc = set_own(r, seed, key, pk_strdup(address));
-	free(key);
 	if (rc == 0 && (seed_text(seed, "name") == NULL || seed_text(seed, "address") == NULL))
 		rc = pk_err_set(&r->err, PK_EINVAL, "want [NAME@]ADDRESS[/PREFIX]");
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", word);
@@ -72,7 +71,7 @@ static int gather_common(struct remote *r, struct pk_strs *nodes, json_t *common
 /* Returns the addresses with commas, owned; with their ports of `port_key`, unless that is NULL. */
 static char *address_list(const json_t *seeds, const char *port_key)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	DOC_EACH (seed, seeds) {
 		pk_buf_add_str(&text, text.len > 0 ? "," : "");
@@ -82,9 +81,8 @@ static char *address_list(const json_t *seeds, const char *port_key)
 		else
 			pk_buf_add_str(&text, seed_text(seed.at, "address"));
 	}
-	char *list = pk_strdup(pk_buf_str(&text));
-	pk_buf_release(&text);
-	return list;
+
+	return pk_strdup(pk_buf_str(&text));
 }
 
 /* Returns whether a node lacks the network of a gateway, or of a route's gateway, and another node has it. */
@@ -107,18 +105,15 @@ static bool is_for_others(const json_t *seeds, const json_t *seed, const char *l
  * A node for which there is no such item keeps them all, so that the check of its seed names the cause. */
 static void keep_own_subnet(const json_t *seeds, json_t *seed, const char *link, const char *field)
 {
-	struct pk_strs items = link_list(seed, link, field);
-	struct pk_buf own = PK_BUF_INIT;
-	char *key = pk_asprintf("net.%s.%s", link, field);
+	pk_strs_auto_t items = link_list(seed, link, field);
+	pk_buf_auto_t own = PK_BUF_INIT;
+	pk_text_auto_t *key = pk_asprintf("net.%s.%s", link, field);
 
 	for (size_t i = 0; i < items.count; i++)
 		if (!is_for_others(seeds, seed, link, items.items[i]))
 			pk_buf_printf(&own, "%s%s", own.len > 0 ? "," : "", items.items[i]);
 	if (own.len > 0)
 		json_object_set_new(seed, key, json_string(pk_buf_str(&own)));
-	free(key);
-	pk_buf_release(&own);
-	pk_strs_release(&items);
 }
 
 static int check_seed(struct remote *r, const json_t *seeds, json_t *seed)
@@ -137,7 +132,7 @@ static int check_seed(struct remote *r, const json_t *seeds, json_t *seed)
 json_t *founders_plan(struct remote *r)
 {
 	json_auto_t *common = json_object(), *seeds = json_array();
-	struct pk_strs nodes = PK_STRS_INIT;
+	pk_strs_auto_t nodes = PK_STRS_INIT;
 	int rc = gather_common(r, &nodes, common);
 
 	for (size_t i = 0; rc == 0 && i < nodes.count; i++) {
@@ -151,14 +146,13 @@ json_t *founders_plan(struct remote *r)
 				"routes");
 		rc = check_seed(r, seeds, json_array_get(seeds, i));
 	}
-	pk_strs_release(&nodes);
 	return rc == 0 ? json_incref(seeds) : NULL;
 }
 
 static int write_seed(struct remote *r, json_t *seed, bool *updatable)
 {
-	char *name = pk_asprintf("seeds/%s.conf", seed_text(seed, "name"));
-	struct pk_buf text = PK_BUF_INIT;
+	pk_text_auto_t *name = pk_asprintf("seeds/%s.conf", seed_text(seed, "name"));
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = secrets_enrol(r, seed);
 
 	seed_format(seed, false, &text);
@@ -168,8 +162,6 @@ static int write_seed(struct remote *r, json_t *seed, bool *updatable)
 	if (rc == 0)
 		cli_say("    sudo paddock image flash DISK IMAGE --seed %s/%s    # %s",
 			secrets_folder(r), name, seed_text(seed, "address"));
-	pk_buf_release(&text);
-	free(name);
 	return rc;
 }
 
@@ -178,7 +170,8 @@ static void warn_of_taken_names(const json_t *seeds)
 {
 	DOC_EACH (seed, seeds) {
 		const char *name = seed_text(seed.at, "name");
-		char *context = secrets_context_with_node(name, seed_text(seed.at, "address"));
+		pk_text_auto_t *context = secrets_context_with_node(name,
+								    seed_text(seed.at, "address"));
 
 		if (context == NULL)
 			continue;
@@ -187,7 +180,6 @@ static void warn_of_taken_names(const json_t *seeds)
 			 "For such a move, write no disk yet: run this command again with a new "
 			 "directory, and put a new name before each address, as NAME@ADDRESS.",
 			 context, name);
-		free(context);
 		return;
 	}
 }
@@ -202,12 +194,10 @@ int founders_write(struct remote *r, json_t *seeds)
 		rc = write_seed(r, json_array_get(seeds, i), &updatable);
 	if (rc != 0)
 		return rc;
-	char *plain = address_list(seeds, "store.clientPort");
-	char *tls = address_list(seeds, "store.secureClientPort");
+	pk_text_auto_t *plain = address_list(seeds, "store.clientPort");
+	pk_text_auto_t *tls = address_list(seeds, "store.secureClientPort");
 	cli_say("The store's connect string is %s", plain);
 	cli_say("For clients with TLS it is %s", tls);
-	free(plain);
-	free(tls);
 	machine_say_quorum(json_array_size(seeds));
 	secrets_save_context(r, seed_text(json_array_get(seeds, 0), "gateway.port"));
 	warn_of_taken_names(seeds);

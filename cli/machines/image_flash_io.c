@@ -12,7 +12,6 @@
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/files_io.h"
 #include "cli/machines/image_io.h"
 #include "cli/table.h"
@@ -39,11 +38,10 @@ struct flash {
 
 static bool read_attribute(dev_t device, const char *name, struct pk_buf *out)
 {
-	char *path = pk_asprintf("/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
-	bool found = pk_file_read(path, MIB, out, &PK_ERR_INIT) == 0;
+	pk_text_auto_t *path = pk_asprintf("/sys/dev/block/%u:%u/%s", major(device), minor(device),
+					   name);
 
-	free(path);
-	return found;
+	return pk_file_read(path, MIB, out, &PK_ERR_INIT) == 0;
 }
 
 static bool holds(int fd, off_t offset, const char *mark)
@@ -65,7 +63,7 @@ int image_sector_bytes(int fd)
 
 static int check_device(struct flash *f, dev_t device, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = 0;
 
 	if (read_attribute(device, "partition", &text))
@@ -77,7 +75,6 @@ static int check_device(struct flash *f, dev_t device, struct pk_err *err)
 				f->disk_path);
 	else if (read_attribute(device, "device/model", &text))
 		cli_note("%s: %s", f->disk_path, pk_buf_str(&text));
-	pk_buf_release(&text);
 	return rc;
 }
 
@@ -236,7 +233,7 @@ static int write_disk(struct flash *f, struct pk_err *err)
 int cmd_image_flash(struct remote *r)
 {
 	struct flash *f = pk_alloc(sizeof(*f));
-	struct pk_buf seed = PK_BUF_INIT;
+	pk_buf_auto_t seed = PK_BUF_INIT;
 	int rc = r->cli->set.seed != NULL ? image_read_seed(r, r->cli->set.seed, &seed) : 0;
 
 	f->remote = r;
@@ -263,7 +260,6 @@ int cmd_image_flash(struct remote *r)
 		close(f->disk);
 	if (f->image >= 0)
 		close(f->image);
-	pk_buf_release(&seed);
 	free(f);
 	return rc;
 }

@@ -73,10 +73,9 @@ int image_read_seed(struct remote *r, const char *path, struct pk_buf *out)
 				  path);
 	if (pk_file_read(path, SEED_BYTES_MAX, out, &r->err) != 0)
 		return r->err.code;
-	json_t *seed = seed_parse(pk_buf_bytes(out), SEED_NEW, &r->err);
+	json_auto_t *seed = seed_parse(pk_buf_bytes(out), SEED_NEW, &r->err);
 	if (seed == NULL)
 		return pk_err_wrap(&r->err, "%s", path);
-	json_decref(seed);
 	return 0;
 }
 
@@ -102,7 +101,7 @@ static const char *key_fault(struct pk_bytes text, bool for_ssh)
 
 static int add_file(struct remote *r, const char *key, const char *path, struct pk_buf *out)
 {
-	struct pk_buf content = PK_BUF_INIT;
+	pk_buf_auto_t content = PK_BUF_INIT;
 	bool for_ssh = seed_suffix(key, "ssh.key.") != NULL;
 	bool is_key = for_ssh || seed_suffix(key, "update.key.") != NULL;
 	int rc = pk_file_read(path, SEED_BYTES_MAX, &content, &r->err);
@@ -117,20 +116,19 @@ static int add_file(struct remote *r, const char *key, const char *path, struct 
 		rc = pk_err_set(&r->err, PK_EINVAL, "%s %s", path, fault);
 	if (rc == 0)
 		pk_base64_encode(bytes, out);
-	pk_buf_release(&content);
 	return rc;
 }
 
 int image_seed_line(struct remote *r, const char *argument, struct pk_buf *out)
 {
 	const char *equals = strchr(argument, '=');
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 	int rc = 0;
 
 	if (equals == NULL)
 		return pk_err_set(&r->err, PK_EINVAL, "%s: want KEY=VALUE", argument);
-	char *key = pk_strndup(argument, (size_t)(equals - argument));
-	json_t *trial = json_object();
+	pk_text_auto_t *key = pk_strndup(argument, (size_t)(equals - argument));
+	json_auto_t *trial = json_object();
 	if (equals[1] == '@' && seed_is_content(key))
 		rc = add_file(r, key, equals + 2, &value);
 	else
@@ -139,9 +137,6 @@ int image_seed_line(struct remote *r, const char *argument, struct pk_buf *out)
 		rc = seed_set(trial, key, pk_buf_str(&value), SEED_NEW, &r->err);
 	if (rc == 0)
 		pk_buf_printf(out, "%s=%s\n", key, pk_buf_str(&value));
-	json_decref(trial);
-	pk_buf_release(&value);
-	free(key);
 	return rc;
 }
 
@@ -169,31 +164,29 @@ static int add_keys(struct remote *r, const char *family, const struct pk_strs *
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < paths->count; i++) {
-		char *argument = pk_asprintf("%s.%zu=@%s", family, i + 1, paths->items[i]);
+		pk_text_auto_t *argument = pk_asprintf("%s.%zu=@%s", family, i + 1,
+						       paths->items[i]);
 
 		rc = image_seed_line(r, argument, out);
-		free(argument);
 	}
 	return rc;
 }
 
 int image_check_flags(struct remote *r, const json_t *seed)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = flag_check_run(r->loop, seed, &text, &r->err);
-	struct pk_strs warnings = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t warnings = pk_strs_split(pk_buf_str(&text), "\n");
 
 	for (size_t i = 0; i < warnings.count; i++)
 		cli_note("Warning: %s", warnings.items[i]);
-	pk_strs_release(&warnings);
-	pk_buf_release(&text);
 	return rc;
 }
 
 int image_gather(struct remote *r, size_t first, json_t *seed)
 {
 	const struct cli *c = r->cli;
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = c->set.from != NULL ? pk_file_read(c->set.from, SEED_BYTES_MAX, &text, &r->err)
 				     : 0;
 
@@ -208,7 +201,6 @@ int image_gather(struct remote *r, size_t first, json_t *seed)
 		rc = add_keys(r, "ssh.key", &c->set.ssh_keys, &text);
 	if (rc == 0)
 		rc = seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err);
-	pk_buf_release(&text);
 	return rc == 0 ? image_check_flags(r, seed) : rc;
 }
 
@@ -271,7 +263,7 @@ int image_check_seed_path(struct remote *r, const char *path)
 
 int image_write_seed(struct remote *r, const char *path, json_t *seed)
 {
-	struct pk_buf content = PK_BUF_INIT;
+	pk_buf_auto_t content = PK_BUF_INIT;
 	int rc = seed_site_check(seed, &r->err);
 
 	if (rc == 0)
@@ -288,7 +280,6 @@ int image_write_seed(struct remote *r, const char *path, json_t *seed)
 		cli_say("%s is the seed of %s; it holds the node's keys.%s", path,
 			seed_text(seed, "name"),
 			updatable ? "" : " Without --update-key the node takes no update.");
-	pk_buf_release(&content);
 	return rc;
 }
 

@@ -43,15 +43,13 @@ static const char emulated_settings[] = "run.map=false\n"
 static int choose_folder(struct remote *r, struct try_rack *rack)
 {
 	const char *data = cli_variable("XDG_DATA_HOME"), *home = cli_variable("HOME");
-	char *usual = data != NULL && *data == '/' ? pk_asprintf("%s/paddock/try", data)
-		      : home != NULL ? pk_asprintf("%s/.local/share/paddock/try", home)
-				     : NULL;
+	pk_text_auto_t *usual = data != NULL && *data == '/' ? pk_asprintf("%s/paddock/try", data)
+				: home != NULL ? pk_asprintf("%s/.local/share/paddock/try", home)
+					       : NULL;
 	const char *dir = r->cli->set.try_dir != NULL ? r->cli->set.try_dir : usual;
-	int rc = dir != NULL ? cluster_dir(dir, &rack->dir, &r->err)
-			     : pk_err_set(&r->err, PK_EINVAL, "HOME is not set: give --dir");
 
-	free(usual);
-	return rc;
+	return dir != NULL ? cluster_dir(dir, &rack->dir, &r->err)
+			   : pk_err_set(&r->err, PK_EINVAL, "HOME is not set: give --dir");
 }
 
 /* A process counts only if it works in this very folder, so a copy leaves its original alone. */
@@ -92,7 +90,7 @@ static int save(const struct try_rack *rack, struct pk_err *err)
 	json_auto_t *doc = json_pack("{s:i, s:i, s:b, s:i, s:[]}", "format", TRY_FORMAT, "nodes",
 				     rack->node_count, "uefi", rack->is_uefi, "port_shift",
 				     rack->port_shift, "processes");
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (const struct proc_id *p = rack->processes; p <= rack->processes + rack->node_count;
 	     p++)
@@ -100,9 +98,8 @@ static int save(const struct try_rack *rack, struct pk_err *err)
 				      json_pack("{s:i, s:I, s:s}", "pid", p->pid, "start",
 						(json_int_t)p->start_ticks, "boot", p->boot));
 	value_format(doc, &text);
-	int rc = file_write(secrets_path(rack->dir, TRY_FILE).text, pk_buf_bytes(&text), err);
-	pk_buf_release(&text);
-	return rc;
+
+	return file_write(secrets_path(rack->dir, TRY_FILE).text, pk_buf_bytes(&text), err);
 }
 
 static int remove_file(const char *path, struct pk_err *err)
@@ -122,10 +119,9 @@ static int wipe(const struct try_rack *rack, struct pk_err *err)
 
 	for (int node = 0; node <= rack->node_count; node++) {
 		for (size_t i = 0; rc == 0 && i < PK_COUNT(endings); i++) {
-			char *path = try_path(rack, node, endings[i]);
+			pk_text_auto_t *path = try_path(rack, node, endings[i]);
 
 			rc = remove_file(path, err);
-			free(path);
 		}
 	}
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(names); i++)
@@ -147,12 +143,11 @@ static char *built_image(void)
 	struct stat st;
 
 	for (size_t i = 0; self != NULL && i < PK_COUNT(patterns); i++) {
-		char *pattern = pk_asprintf("%.*simage/%s", (int)(basename(self) - self), self,
-					    patterns[i]);
+		pk_text_auto_t *pattern = pk_asprintf("%.*simage/%s", (int)(basename(self) - self),
+						      self, patterns[i]);
 
 		pk_ignore(glob(pattern, i > 0 ? GLOB_APPEND : 0, NULL, &found),
 			  "it finds none then");
-		free(pattern);
 	}
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		if (stat(found.gl_pathv[i], &st) != 0 ||
@@ -180,7 +175,7 @@ static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 					   "net.eth0.gateway",
 					   "net.eth0.dns" };
 	json_auto_t *keys = json_object();
-	struct pk_buf members = PK_BUF_INIT;
+	pk_buf_auto_t members = PK_BUF_INIT;
 
 	if ((!try_has_kvm() &&
 	     seed_read(keys, pk_bytes_str(emulated_settings), SEED_NEW, &r->err) != 0) ||
@@ -196,7 +191,6 @@ static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 	for (int node = 1; node <= (node_count >= 3 ? 3 : 1); node++)
 		pk_buf_printf(&members, "%s" TRY_NETWORK "%d", node > 1 ? "," : "", node);
 	json_object_set_new(keys, "members", json_string(pk_buf_str(&members)));
-	pk_buf_release(&members);
 	return json_incref(keys);
 }
 
@@ -206,9 +200,9 @@ static int write_seed(struct remote *r, const struct try_rack *rack, const json_
 		"{s:o, s:o, s:s, s:s, s:s}", "name", json_sprintf("node%d", node),
 		"net.eth0.address", json_sprintf(TRY_NETWORK "%d/24", node), "net.eth1.address",
 		TRY_UPLINK "/24", "net.eth1.gateway", TRY_GATEWAY, "net.eth1.dns", TRY_DNS);
-	struct pk_strs members = seed_list(common, "members");
-	struct pk_buf text = PK_BUF_INIT;
-	char *path = try_path(rack, node, "conf");
+	pk_strs_auto_t members = seed_list(common, "members");
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *path = try_path(rack, node, "conf");
 
 	json_object_update_missing(seed, (json_t *)common);
 	if ((size_t)node > members.count) {
@@ -220,15 +214,12 @@ static int write_seed(struct remote *r, const struct try_rack *rack, const json_
 	seed_format(seed, false, &text);
 	if (rc == 0)
 		rc = pk_file_replace(path, pk_buf_bytes(&text), 0600, false, &r->err);
-	free(path);
-	pk_buf_release(&text);
-	pk_strs_release(&members);
 	return rc;
 }
 
 static int write_disk(struct remote *r, struct try_rack *rack, const char *image, int node)
 {
-	char *path = try_path(rack, node, "raw");
+	pk_text_auto_t *path = try_path(rack, node, "raw");
 	int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	int rc = fd >= 0 ? image_unpack(r, image, fd)
 			 : pk_err_sys(&r->err, errno, "create %s", path);
@@ -243,17 +234,15 @@ static int write_disk(struct remote *r, struct try_rack *rack, const char *image
 		rack->is_uefi = !image_boots_by_bios(fd);
 	if (fd >= 0)
 		close(fd);
-	free(path);
 	return rc;
 }
 
 static int fill_folder(struct remote *r, struct try_rack *rack, const char *image,
 		       const json_t *common)
 {
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	int rc = secure_folder_create(r, &password);
 
-	pk_buf_release(&password);
 	for (int node = 1; rc == 0 && node <= rack->node_count; node++)
 		if ((rc = write_seed(r, rack, common, node)) == 0)
 			rc = write_disk(r, rack, image, node);
@@ -278,7 +267,7 @@ static int create(struct remote *r, struct try_rack *rack)
 	const struct pk_strs *args = &r->cli->args;
 	bool names_image = args->count > 0 && (strchr(args->items[0], '=') == NULL ||
 					       access(args->items[0], F_OK) == 0);
-	char *image = names_image ? pk_strdup(args->items[0]) : built_image();
+	pk_text_auto_t *image = names_image ? pk_strdup(args->items[0]) : built_image();
 
 	if (image == NULL)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -292,7 +281,6 @@ static int create(struct remote *r, struct try_rack *rack)
 		if ((rc = fill_folder(r, rack, image, common)) != 0)
 			pk_ignore(wipe(rack, &PK_ERR_INIT), "the first failure is told");
 	}
-	free(image);
 	return rc;
 }
 
@@ -331,7 +319,7 @@ static int start(struct remote *r, struct try_rack *rack)
 static int log_in(struct remote *r, const struct try_rack *rack)
 {
 	json_auto_t *forwards = json_object();
-	struct pk_strs gateways = PK_STRS_INIT;
+	pk_strs_auto_t gateways = PK_STRS_INIT;
 	char text[32];
 
 	for (int node = 1; node <= rack->node_count; node++) {
@@ -347,7 +335,6 @@ static int log_in(struct remote *r, const struct try_rack *rack)
 	int rc = secrets_set_forwards(r, forwards);
 	if (rc == 0)
 		rc = secure_folder_use_gateways(r, &gateways);
-	pk_strs_release(&gateways);
 	return rc;
 }
 
@@ -363,14 +350,12 @@ static bool wait_on(struct remote *r, int64_t deadline_ms)
 
 static bool runs_scheduler(const struct try_rack *rack)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	char *path = try_path(rack, 1, "conf");
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *path = try_path(rack, 1, "conf");
 	json_auto_t *seed = pk_file_read(path, SEED_BYTES_MAX, &text, &PK_ERR_INIT) == 0
 				    ? seed_parse(pk_buf_bytes(&text), SEED_SAVED, &PK_ERR_INIT)
 				    : NULL;
 
-	free(path);
-	pk_buf_release(&text);
 	return seed != NULL && seed_runs(seed, "marathon");
 }
 
@@ -415,8 +400,8 @@ static int await_scheduler(struct remote *r, int64_t deadline_ms)
 
 static void tell_ready(struct remote *r, const struct try_rack *rack)
 {
-	struct pk_buf password = PK_BUF_INIT;
-	char *context = context_current();
+	pk_buf_auto_t password = PK_BUF_INIT;
+	pk_text_auto_t *context = context_current();
 
 	pk_ignore(secrets_load(r, SECRETS_PASSWORD, &password), "the directory is told too");
 	cli_say("The cluster is healthy, and you are logged in with the context %s.", context);
@@ -430,8 +415,6 @@ static void tell_ready(struct remote *r, const struct try_rack *rack)
 	cli_say("Try paddock status, and paddock node status. paddock image try --stop powers the "
 		"nodes off.");
 	gateway_warn_of_local_cluster(context);
-	free(context);
-	pk_buf_release(&password);
 }
 
 static int run_cluster(struct remote *r, struct try_rack *rack)

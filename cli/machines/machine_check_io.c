@@ -44,31 +44,26 @@ bool machine_find_path(const char *pattern, struct pk_buf *out)
 
 char *machine_archive_installer(void)
 {
-	char *self = realpath("/proc/self/exe", NULL);
+	pk_text_auto_t *self = realpath("/proc/self/exe", NULL);
 	char *top = self != NULL ? dirname(dirname(self)) : NULL;
 	char *installer = pk_asprintf("%s/install", top != NULL ? top : "");
-	char *mark = pk_asprintf("%s/lib/paddock/set-up-system", top != NULL ? top : "");
+	pk_text_auto_t *mark = pk_asprintf("%s/lib/paddock/set-up-system", top != NULL ? top : "");
 
 	if (!exists(installer) || !exists(mark) || exists("/usr/bin/paddock-node")) {
 		free(installer);
 		installer = NULL;
 	}
-	free(mark);
-	free(self);
 	return installer;
 }
 
 static bool can_have_units(void)
 {
-	char *installer = machine_archive_installer();
-	bool can =
-		installer != NULL ||
-		machine_find_path(
-			"{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service",
-			NULL);
+	pk_text_auto_t *installer = machine_archive_installer();
 
-	free(installer);
-	return can;
+	return installer != NULL ||
+	       machine_find_path(
+		       "{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service",
+		       NULL);
 }
 
 int machine_claim(struct remote *r)
@@ -140,11 +135,9 @@ static struct pk_strs own_addresses(bool all)
 
 bool machine_has_ip(const char *address)
 {
-	struct pk_strs all = own_addresses(true);
-	bool found = pk_strs_has(&all, address);
+	pk_strs_auto_t all = own_addresses(true);
 
-	pk_strs_release(&all);
-	return found;
+	return pk_strs_has(&all, address);
 }
 
 /* Returns the address from which this machine reaches `peer`, or none. It sends nothing. */
@@ -170,21 +163,20 @@ static struct pk_strs address_towards(const char *peer)
 
 static int refuse_addresses(struct remote *r, const char *cause, const struct pk_strs *choices)
 {
-	struct pk_buf list = PK_BUF_INIT;
+	pk_buf_auto_t list = PK_BUF_INIT;
 
 	for (size_t i = 0; i < choices->count; i++)
 		pk_buf_printf(&list, "%s%s", i > 0 ? ", " : "", choices->items[i]);
 	pk_err_set(&r->err, PK_EINVAL,
 		   "%s; give --address with the one by which the other machines reach it: %s",
 		   cause, pk_buf_str(&list));
-	pk_buf_release(&list);
 	return PK_EINVAL;
 }
 
 static int choose_address(struct remote *r, json_t *seed, const char *peer)
 {
 	const char *given = seed_text(seed, "address");
-	struct pk_strs found = given != NULL  ? own_addresses(true)
+	pk_strs_auto_t found = given != NULL  ? own_addresses(true)
 			       : peer != NULL ? address_towards(peer)
 					      : own_addresses(false);
 	int rc = 0;
@@ -204,7 +196,6 @@ static int choose_address(struct remote *r, json_t *seed, const char *peer)
 				"127.0.0.1 you get a cluster that no other machine can join");
 	else if (given == NULL)
 		rc = seed_set(seed, "address", found.items[0], SEED_NEW, &r->err);
-	pk_strs_release(&found);
 	return rc;
 }
 
@@ -327,14 +318,13 @@ static size_t check_hand_written(void)
 	size_t found = 0;
 
 	for (size_t i = 0; i < PK_COUNT(patterns); i++) {
-		struct pk_buf path = PK_BUF_INIT;
+		pk_buf_auto_t path = PK_BUF_INIT;
 
 		if (machine_find_path(patterns[i], &path)) {
 			cli_note("- %s belongs to daemons that were set up by hand.",
 				 pk_buf_str(&path));
 			found++;
 		}
-		pk_buf_release(&path);
 	}
 	if (found > 0)
 		cli_note("  Paddock does not overwrite them. To begin anew, disable those daemons, "
@@ -411,7 +401,7 @@ int machine_check_encryption(struct remote *r, const json_t *seed)
 
 static void warn_of_versions(const json_t *seed)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (enum pk_outside program = 0; program < OUTSIDE_COUNT; program++) {
 		const char *path = program == OUTSIDE_HAPROXY ? seed_text(seed, "lb.haproxy")
@@ -420,12 +410,10 @@ static void warn_of_versions(const json_t *seed)
 		if (program != OUTSIDE_HAPROXY || seed_runs(seed, "lb"))
 			pk_outside_warnings(program, pk_outside_ask(program, path), &text);
 	}
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\n");
 
 	for (size_t i = 0; i < lines.count; i++)
 		cli_note("warning: %s", lines.items[i]);
-	pk_strs_release(&lines);
-	pk_buf_release(&text);
 }
 
 int machine_check(struct remote *r, const json_t *seed)

@@ -19,7 +19,7 @@ static size_t volume_count(void)
 
 bool machine_note_old_data(const struct remote *r)
 {
-	struct pk_buf path = PK_BUF_INIT;
+	pk_buf_auto_t path = PK_BUF_INIT;
 	json_auto_t *owner = NULL;
 
 	if (r->cli->set.join_keeps_volumes ||
@@ -42,7 +42,6 @@ bool machine_note_old_data(const struct remote *r)
 			 "with --keep-volumes.");
 	cli_note("  To begin anew, move the files in " PACKAGED_AGENT_DIR " and " PACKAGED_STORE_DIR
 		 " away.");
-	pk_buf_release(&path);
 	return true;
 }
 
@@ -62,7 +61,7 @@ int machine_former_owner(struct remote *r, json_t **out)
 int machine_discard_store(struct remote *r)
 {
 	const char *const argv[] = { "paddock-store", "discard", DISCARD_CONFIG, "--yes", NULL };
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = pk_file_read(PACKAGED_STORE_DIR "/myid", SEED_BYTES_MAX, &text, &r->err);
 	long number = strtol(pk_buf_str(&text), NULL, 10);
 
@@ -78,7 +77,6 @@ int machine_discard_store(struct remote *r)
 	if (rc == 0)
 		rc = image_tool(r, "paddock", (struct net_proc_opts){ .argv = argv });
 	pk_ignore(unlink(DISCARD_CONFIG), "the next boot removes it");
-	pk_buf_release(&text);
 	return rc == 0 || has_no_store ? 0
 				       : pk_err_wrap(&r->err, "move the former store's data aside");
 }

@@ -25,14 +25,11 @@ static bool firewalld_is_active(void)
 /* The unit of ufw is active even while the firewall is disabled. */
 static bool ufw_is_active(void)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	bool is_active = has_entry("/usr/sbin/ufw") &&
-			 pk_file_read("/etc/ufw/ufw.conf", UFW_SETTINGS_BYTES_MAX, &text, NULL) ==
-				 0 &&
-			 strstr(pk_buf_str(&text), "\nENABLED=yes") != NULL;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
-	pk_buf_release(&text);
-	return is_active;
+	return has_entry("/usr/sbin/ufw") &&
+	       pk_file_read("/etc/ufw/ufw.conf", UFW_SETTINGS_BYTES_MAX, &text, NULL) == 0 &&
+	       strstr(pk_buf_str(&text), "\nENABLED=yes") != NULL;
 }
 
 static const struct firewall {
@@ -138,8 +135,8 @@ static int read_arguments(struct remote *r, json_t *seed, struct pk_strs *networ
 int cmd_cluster_firewall(struct remote *r)
 {
 	json_auto_t *seed = machine_seed(r);
-	struct pk_strs networks = PK_STRS_INIT;
-	struct pk_buf script = PK_BUF_INIT;
+	pk_strs_auto_t networks = PK_STRS_INIT;
+	pk_buf_auto_t script = PK_BUF_INIT;
 
 	if (seed == NULL && r->err.code != PK_ENOENT)
 		return pk_err_wrap(&r->err, "read this machine's settings, which needs root");
@@ -155,7 +152,5 @@ int cmd_cluster_firewall(struct remote *r)
 	else if (rc == 0)
 		cli_note("Neither firewalld nor ufw is active. For another firewall, see the "
 			 "manual's page on ports.");
-	pk_strs_release(&networks);
-	pk_buf_release(&script);
 	return rc;
 }

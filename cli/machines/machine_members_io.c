@@ -50,13 +50,12 @@ void machine_say_quorum(size_t controls)
 
 static int use_identity(struct remote *r, const char *dir)
 {
-	char *identity = pk_asprintf("%s/identity.pem", dir), *ca = pk_asprintf("%s/ca.pem", dir);
+	pk_text_auto_t *identity = pk_asprintf("%s/identity.pem", dir),
+		       *ca = pk_asprintf("%s/ca.pem", dir);
 
 	net_tls_free(r->tls);
 	r->tls = net_tls_new(&(struct net_tls_opts){ .cert_file = identity, .trust_file = ca },
 			     &r->err);
-	free(identity);
-	free(ca);
 	return r->tls != NULL ? 0 : r->err.code;
 }
 
@@ -85,7 +84,7 @@ static int find_controls(struct remote *r, struct pk_strs *hosts)
 static json_t *ask_controls(struct remote *r, const struct pk_strs *hosts, const char *except,
 			    struct node_request q, struct pk_buf *host)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	json_t *answer = NULL;
 	struct pk_err refusal = PK_ERR_INIT; /* it says more than the silence of a later host */
 	int rc = pk_err_set(&r->err, PK_ETIMEDOUT, "no other control machine is known");
@@ -103,18 +102,14 @@ static json_t *ask_controls(struct remote *r, const struct pk_strs *hosts, const
 		r->err = refusal;
 	if (rc == 0)
 		answer = value_parse(pk_buf_bytes(&text), &r->err);
-	pk_buf_release(&text);
 	return answer;
 }
 
 static json_t *ask_as_admin(struct remote *r, struct node_request q, struct pk_buf *host)
 {
-	struct pk_strs hosts = PK_STRS_INIT;
-	json_t *answer = find_controls(r, &hosts) == 0 ? ask_controls(r, &hosts, "", q, host)
-						       : NULL;
+	pk_strs_auto_t hosts = PK_STRS_INIT;
 
-	pk_strs_release(&hosts);
-	return answer;
+	return find_controls(r, &hosts) == 0 ? ask_controls(r, &hosts, "", q, host) : NULL;
 }
 
 json_t *machine_ask_cluster(struct remote *r, struct node_request q)
@@ -139,11 +134,11 @@ int cmd_cluster_token(struct remote *r)
 	const struct cli_settings *set = &r->cli->set;
 	const char *role = set->token_role;
 	json_auto_t *trial = json_object();
-	struct pk_buf address = PK_BUF_INIT;
+	pk_buf_auto_t address = PK_BUF_INIT;
 
 	if (seed_set(trial, "role", role, SEED_NEW, &r->err) != 0)
 		return r->err.code;
-	char *token = machine_token(r, role, set->token_life_ms, &address);
+	pk_text_auto_t *token = machine_token(r, role, set->token_life_ms, &address);
 	int rc = token != NULL ? CLI_OK : r->err.code;
 	if (token != NULL && set->json) {
 		doc_print_line(json_pack("{ss ss ss}", "token", token, "address",
@@ -158,8 +153,6 @@ int cmd_cluster_token(struct remote *r)
 		cli_say("sudo paddock cluster join %s%s --token %s", pk_buf_str(&address),
 			machine_is_store_only(own) ? " --store-only" : "", token);
 	}
-	pk_buf_release(&address);
-	free(token);
 	return rc;
 }
 
@@ -177,7 +170,7 @@ static void say_revoked(const json_t *machines)
 int cmd_cluster_revoke(struct remote *r)
 {
 	const char *given = r->cli->args.items[0];
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	bool is_piped = strcmp(given, "-") == 0;
 	int rc = is_piped ? password_read(given, "Token", false, &text, &r->err) : 0;
 	json_auto_t *wish = json_pack("{s:o}", "token",
@@ -186,7 +179,6 @@ int cmd_cluster_revoke(struct remote *r)
 	struct node_request q = { .method = "POST", .target = "/v1/tokens/revoke", .json = wish };
 	json_auto_t *answer = rc == 0 ? machine_ask_cluster(r, q) : NULL;
 
-	pk_buf_release(&text);
 	if (answer == NULL)
 		return r->err.code;
 	if (r->cli->set.json)
@@ -412,7 +404,7 @@ int cmd_cluster_remove(struct remote *r)
 {
 	json_auto_t *all = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" }, NULL);
 	json_t *machine = all != NULL ? find_machine(r, all, r->cli->args.items[0]) : NULL, *host;
-	struct pk_strs controls = PK_STRS_INIT;
+	pk_strs_auto_t controls = PK_STRS_INIT;
 	const char *number;
 
 	if (machine == NULL)
@@ -432,14 +424,12 @@ int cmd_cluster_remove(struct remote *r)
 	json_object_foreach (value_at(all, "members"), number, host)
 		if (json_is_string(host) && !pk_strs_has(&controls, json_string_value(host)))
 			pk_strs_add(&controls, pk_bytes_str(json_string_value(host)));
-	char *target = pk_asprintf("/v1/machines?name=%s", value_str(machine, "name"));
+	pk_text_auto_t *target = pk_asprintf("/v1/machines?name=%s", value_str(machine, "name"));
 	json_auto_t *answer = ask_controls(r, &controls, address,
 					   (struct node_request){ .method = "DELETE",
 								  .target = target,
 								  .timeout_ms = REMOVAL_MS },
 					   NULL);
-	free(target);
-	pk_strs_release(&controls);
 	return answer != NULL ? say_removed(answer) : r->err.code;
 }
 
@@ -458,22 +448,20 @@ static bool await_removal(struct remote *r)
 /* Returns the owned claim of node/members/holder_io.h for a machine that has its address. */
 static json_t *claim_new(void)
 {
-	struct pk_buf boot_id = PK_BUF_INIT;
+	pk_buf_auto_t boot_id = PK_BUF_INIT;
 
 	pk_ignore(pk_file_read("/proc/sys/kernel/random/boot_id", SEED_BYTES_MAX, &boot_id,
 			       &PK_ERR_INIT),
 		  "only a request from another address needs it");
 	boot_id.len = pk_text_line(pk_buf_bytes(&boot_id)).len;
-	json_t *body = json_pack("{s:o}", "claim", value_string(pk_buf_str(&boot_id)));
 
-	pk_buf_release(&boot_id);
-	return body;
+	return json_pack("{s:o}", "claim", value_string(pk_buf_str(&boot_id)));
 }
 
 /* Sets *is_refused if another control machine has answered, and said why this one must stay. */
 static int ask_to_leave(struct remote *r, const json_t *seed, bool *is_refused)
 {
-	struct pk_strs members = PK_STRS_INIT;
+	pk_strs_auto_t members = PK_STRS_INIT;
 	json_auto_t *claim = claim_new();
 	const struct node_request q = {
 		.method = "POST", .target = "/v1/leave", .json = claim, .timeout_ms = REMOVAL_MS
@@ -486,7 +474,6 @@ static int ask_to_leave(struct remote *r, const json_t *seed, bool *is_refused)
 				      ? ask_controls(r, &members, value_str(seed, "address"), q,
 						     NULL)
 				      : NULL;
-	pk_strs_release(&members);
 	if (is_last)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "this is the only control machine, so the cluster would end with "

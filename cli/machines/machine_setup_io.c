@@ -26,12 +26,11 @@
 
 json_t *machine_seed(struct remote *r)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	json_t *seed = NULL;
 
 	if (pk_file_read(PACKAGED_SEED, SEED_BYTES_MAX, &text, &r->err) == 0)
 		seed = seed_parse(pk_buf_bytes(&text), SEED_SAVED, &r->err);
-	pk_buf_release(&text);
 	return seed;
 }
 
@@ -50,14 +49,12 @@ static void read_problem(struct pk_buf *out)
 
 static bool has_problem(const char *subject)
 {
-	struct pk_buf problem = PK_BUF_INIT;
+	pk_buf_auto_t problem = PK_BUF_INIT;
 
 	read_problem(&problem);
 	const char *rest = seed_suffix(pk_buf_str(&problem), subject);
-	bool found = rest != NULL && *rest == ':';
 
-	pk_buf_release(&problem);
-	return found;
+	return rest != NULL && *rest == ':';
 }
 
 bool machine_is_removed(void)
@@ -107,14 +104,13 @@ static int read_wishes(struct remote *r, size_t first, json_t *seed)
 					   "tls.identity", "tls.authority", "admin.password",
 					   "cluster.key",  "cluster.id" };
 	const struct cli *c = r->cli;
-	struct pk_buf lines = PK_BUF_INIT;
+	pk_buf_auto_t lines = PK_BUF_INIT;
 	int rc = 0;
 
 	for (size_t i = first; rc == 0 && i < c->args.count; i++)
 		rc = image_seed_line(r, c->args.items[i], &lines);
 	if (rc == 0)
 		rc = seed_read(seed, pk_buf_bytes(&lines), SEED_NEW, &r->err);
-	pk_buf_release(&lines);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(own); i++)
 		if (json_object_get(seed, own[i]) != NULL)
 			rc = pk_err_set(&r->err, PK_EINVAL, "%s is set by this command itself",
@@ -162,7 +158,7 @@ static int find_earlier(struct remote *r, json_t *wishes, json_t **saved)
 /* The package gives its directory to the user paddock, who could then swap the keys in it. */
 static int save_seed(struct remote *r, const json_t *seed)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (pk_dir_make(PACKAGED_HOME, 0755, &r->err) != 0)
 		return r->err.code;
@@ -172,7 +168,6 @@ static int save_seed(struct remote *r, const json_t *seed)
 	int rc = pk_dir_make(PACKAGED_NODE_DIR, 0700, &r->err);
 	if (rc == 0)
 		rc = pk_file_replace(PACKAGED_SEED, pk_buf_bytes(&text), 0600, true, &r->err);
-	pk_buf_release(&text);
 	return rc;
 }
 
@@ -181,7 +176,7 @@ static int save_seed(struct remote *r, const json_t *seed)
 /* Names each thing that the node waits for, once. */
 static void show_progress(const char *problem, struct pk_strs *shown)
 {
-	char *subject = pk_strndup(problem, strcspn(problem, ":"));
+	pk_text_auto_t *subject = pk_strndup(problem, strcspn(problem, ":"));
 
 	if (strchr(problem, ':') != NULL && !pk_strs_has(shown, subject)) {
 		cli_progress_end();
@@ -189,14 +184,13 @@ static void show_progress(const char *problem, struct pk_strs *shown)
 		pk_strs_add(shown, pk_bytes_str(subject));
 	}
 	cli_progress("  %s", problem);
-	free(subject);
 }
 
 static int await_health(struct remote *r, const json_t *seed)
 {
 	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.setup_wait_ms;
-	struct pk_buf problem = PK_BUF_INIT;
-	struct pk_strs shown = PK_STRS_INIT;
+	pk_buf_auto_t problem = PK_BUF_INIT;
+	pk_strs_auto_t shown = PK_STRS_INIT;
 	int rc = 0;
 
 	for (read_problem(&problem); rc == 0 && problem.len > 0; read_problem(&problem)) {
@@ -213,8 +207,6 @@ static int await_health(struct remote *r, const json_t *seed)
 		local_pause(r->loop, POLL_MS);
 	}
 	cli_progress_end();
-	pk_buf_release(&problem);
-	pk_strs_release(&shown);
 	return rc;
 }
 
@@ -222,7 +214,7 @@ static int await_health(struct remote *r, const json_t *seed)
 static int await_other_daemons(struct remote *r)
 {
 	int64_t deadline_ms = net_now_ms(r->loop) + MIN(LATE_DAEMONS_MS, r->cli->set.setup_wait_ms);
-	struct pk_buf verdict = PK_BUF_INIT;
+	pk_buf_auto_t verdict = PK_BUF_INIT;
 	int rc = 0;
 
 	while (rc == 0 &&
@@ -237,19 +229,17 @@ static int await_other_daemons(struct remote *r)
 		local_pause(r->loop, POLL_MS);
 	}
 	cli_progress_end();
-	pk_buf_release(&verdict);
 	return rc;
 }
 
 static int install_from_archive(struct remote *r)
 {
-	char *installer = machine_archive_installer();
+	pk_text_auto_t *installer = machine_archive_installer();
 	const char *const argv[] = { installer, NULL };
 	int rc = installer != NULL
 			 ? image_tool(r, "the archive", (struct net_proc_opts){ .argv = argv })
 			 : 0;
 
-	free(installer);
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "install the archive in /usr/local");
 }
 
@@ -300,12 +290,11 @@ static json_t *describe_cluster(const json_t *seed, const char *password, const 
 {
 	const char *address = seed_text(seed, "address");
 	struct trust_cert_info authority;
-	struct pk_buf pem = PK_BUF_INIT;
+	pk_buf_auto_t pem = PK_BUF_INIT;
 	bool has_authority = pk_file_read(CONTEXT_MACHINE_DIR "/ca.pem", SEED_BYTES_MAX, &pem,
 					  &PK_ERR_INIT) == 0 &&
 			     trust_cert_read(pk_buf_bytes(&pem), &authority, &PK_ERR_INIT) == 0;
 
-	pk_buf_release(&pem);
 	return json_pack("{ss so ss* ss ss* ss}", "address", address, "url",
 			 json_sprintf("https://%s:%s", address, seed_text(seed, "gateway.port")),
 			 "authority", has_authority ? authority.fingerprint : NULL, "user", "admin",
@@ -325,12 +314,11 @@ static void say_founded(const struct remote *r, const json_t *seed, const char *
 	cli_say("%s", "");
 	cli_say("  address    %s", value_str(cluster, "url"));
 	if (machine_is_store_only(seed)) {
-		struct pk_buf store = PK_BUF_INIT;
+		pk_buf_auto_t store = PK_BUF_INIT;
 
 		seed_add_endpoint(&store, seed_text(seed, "address"),
 				  seed_text(seed, "store.clientPort"));
 		cli_say("  store      %s", pk_buf_str(&store));
-		pk_buf_release(&store);
 	}
 	if (value_text(cluster, "authority") != NULL)
 		cli_say("  authority  %s", value_str(cluster, "authority"));
@@ -348,10 +336,10 @@ static void say_founded(const struct remote *r, const json_t *seed, const char *
 
 static int finish_init(struct remote *r, const json_t *seed)
 {
-	struct pk_buf password = PK_BUF_INIT, asked = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT, asked = PK_BUF_INIT;
 	bool is_new = access(PACKAGED_FOUNDED, F_OK) != 0;
-	char *token = machine_token(r, machine_is_store_only(seed) ? "control" : "both",
-				    FIRST_TOKEN_LIFE_MS, &asked);
+	pk_text_auto_t *token = machine_token(r, machine_is_store_only(seed) ? "control" : "both",
+					      FIRST_TOKEN_LIFE_MS, &asked);
 	int rc = token != NULL ? 0 : r->err.code;
 
 	if (rc == 0 && is_new)
@@ -365,9 +353,6 @@ static int finish_init(struct remote *r, const json_t *seed)
 				"the cluster runs, but the output was not written; run this again");
 	if (rc == 0 && is_new)
 		rc = machine_mark(r, PACKAGED_FOUNDED);
-	pk_buf_release(&password);
-	pk_buf_release(&asked);
-	free(token);
 	return rc;
 }
 
@@ -448,7 +433,7 @@ static int read_token(struct remote *r, char text[TOKEN_BYTES_MAX], struct join_
 /* Returns whether the token pins the authority with which this machine was set up, or its present one. */
 static bool is_same_cluster(const json_t *seed, const struct join_token *token)
 {
-	struct pk_buf first = PK_BUF_INIT, present = PK_BUF_INIT;
+	pk_buf_auto_t first = PK_BUF_INIT, present = PK_BUF_INIT;
 	const struct pk_buf *both[] = { &first, &present };
 	struct trust_cert_info authority;
 	bool same = false;
@@ -459,8 +444,6 @@ static bool is_same_cluster(const json_t *seed, const struct join_token *token)
 	for (size_t i = 0; i < PK_COUNT(both); i++)
 		same |= trust_cert_read(pk_buf_bytes(both[i]), &authority, &PK_ERR_INIT) == 0 &&
 			strncmp(authority.fingerprint, token->pin, JOIN_TOKEN_HASH_DIGITS) == 0;
-	pk_buf_release(&first);
-	pk_buf_release(&present);
 	return same;
 }
 
@@ -517,7 +500,7 @@ static void say_former_agent(const char *old_address)
 int cmd_cluster_join(struct remote *r)
 {
 	json_auto_t *wishes = json_object(), *saved = NULL, *former = NULL;
-	struct pk_strs members = PK_STRS_INIT;
+	pk_strs_auto_t members = PK_STRS_INIT;
 	struct join_token token = { 0 };
 	char text[TOKEN_BYTES_MAX];
 
@@ -543,7 +526,6 @@ int cmd_cluster_join(struct remote *r)
 	machine_members(&members);
 	if (seed_runs(seed, "store"))
 		machine_say_quorum(members.count);
-	pk_strs_release(&members);
 	return await_other_daemons(r);
 }
 
@@ -595,7 +577,7 @@ static int undo_on_copy(struct remote *r, const json_t *before)
 
 int cmd_cluster_readdress(struct remote *r)
 {
-	struct pk_strs members = PK_STRS_INIT;
+	pk_strs_auto_t members = PK_STRS_INIT;
 
 	if (machine_claim(r) != 0)
 		return r->err.code;
@@ -609,7 +591,6 @@ int cmd_cluster_readdress(struct remote *r)
 	machine_members(&members);
 	bool is_alone = seed_runs(seed, "store") && members.count == 1;
 	int rc = choose_new_address(r, seed, value_str(before, "address"), &members);
-	pk_strs_release(&members);
 	if (rc != 0 || (!json_equal(before, seed) && replace_seed(r, seed) != 0))
 		return r->err.code;
 	if (start_node(r, seed) != 0)

@@ -77,7 +77,7 @@ int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request
 		.tls_name = TRUST_NODE,
 		.connect_ms = r->timeout_ms,
 	};
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (q.json != NULL) {
 		value_format(q.json, &text);
@@ -97,7 +97,6 @@ int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request
 	while (x.call != NULL)
 		net_loop_turn(r->loop, true);
 	net_http_client_free(client);
-	pk_buf_release(&text);
 	if (q.upload)
 		cli_progress_end();
 	return x.rc;
@@ -227,7 +226,7 @@ static void note_watchdogs(const json_t *statuses)
 static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 {
 	struct table t = table_new("name address role store version state health");
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	json_auto_t *statuses = json_array();
 	size_t answered = 0, healthy = 0;
 
@@ -254,7 +253,6 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 	table_render(&t, &text);
 	if (!r->cli->set.json && answered > 0)
 		cli_print(&text, false);
-	pk_buf_release(&text);
 	fflush(stdout);
 	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++) {
 		node_settings_note(json_array_get(statuses, i));
@@ -269,12 +267,11 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 
 int cmd_node_status(struct remote *r)
 {
-	struct pk_strs nodes = PK_STRS_INIT;
+	pk_strs_auto_t nodes = PK_STRS_INIT;
 	int rc = node_names(r, 0, &nodes);
 
 	if (rc == 0)
 		rc = show_statuses(r, &nodes);
-	pk_strs_release(&nodes);
 	return rc;
 }
 
@@ -355,7 +352,7 @@ int cmd_node_support(struct remote *r)
 {
 	const struct node_request q = { .target = "/v1/support", .timeout_ms = NODE_TOOLS_MS };
 	const char *path = r->cli->args.items[1];
-	struct pk_buf bundle = PK_BUF_INIT;
+	pk_buf_auto_t bundle = PK_BUF_INIT;
 	struct stat old;
 
 	if (lstat(path, &old) == 0 && !S_ISREG(old.st_mode))
@@ -365,13 +362,12 @@ int cmd_node_support(struct remote *r)
 		rc = pk_file_replace(path, pk_buf_bytes(&bundle), 0600, false, &r->err);
 	if (rc == 0)
 		cli_say("%s is written; zless reads it", path);
-	pk_buf_release(&bundle);
 	return rc;
 }
 
 int cmd_node_adopt(struct remote *r)
 {
-	struct pk_buf seed = PK_BUF_INIT;
+	pk_buf_auto_t seed = PK_BUF_INIT;
 
 	r->tls = trust_code_tls(r->cli->set.code != NULL ? r->cli->set.code : "", &r->err);
 	int rc = r->tls != NULL ? image_read_seed(r, r->cli->args.items[1], &seed) : r->err.code;
@@ -379,6 +375,5 @@ int cmd_node_adopt(struct remote *r)
 		rc = node_ask_and_print(r, (struct node_request){ .method = "POST",
 								  .target = "/v1/seed",
 								  .body = pk_buf_bytes(&seed) });
-	pk_buf_release(&seed);
 	return rc;
 }

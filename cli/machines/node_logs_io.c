@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "cli/machines/node_io.h"
 #include "seed/form.h"
-#include "seed/seed.h"
 
 #define BATCH_ENTRIES 2000
 #define NO_ENTRIES    "-- No entries --" /* all that journalctl prints for an unknown unit */
@@ -21,13 +20,12 @@ static const char *unit_of(const char *word)
 
 static void note_daemon_names(const char *word)
 {
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
 		pk_buf_printf(&names, ", %s", pk_daemons[id].service);
 	cli_note("the journal has nothing of a unit %s; Paddock's daemons are node%s", word,
 		 pk_buf_str(&names));
-	pk_buf_release(&names);
 }
 
 /* The journal gives a message that is not printable UTF-8 as an array of bytes. */
@@ -47,7 +45,7 @@ static void print_entry(const json_t *entry)
 {
 	time_t when = (time_t)(strtoll(value_str(entry, "__REALTIME_TIMESTAMP"), NULL, 10) /
 			       1000000);
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 	char stamp[32] = "";
 	struct tm parts;
 
@@ -60,13 +58,12 @@ static void print_entry(const json_t *entry)
 	pk_buf_add_str(&line, ": ");
 	add_message(value_at(entry, "MESSAGE"), &line);
 	cli_say("%s", pk_buf_str(&line));
-	pk_buf_release(&line);
 }
 
 /* Prints the entries of an answer unless `quiet`, moves the cursor, and returns their number. */
 static size_t take_entries(const char *answer, bool quiet, struct pk_buf *cursor)
 {
-	struct pk_strs lines = pk_strs_split(answer, "\n");
+	pk_strs_auto_t lines = pk_strs_split(answer, "\n");
 	size_t count = 0;
 
 	for (size_t i = 0; i < lines.count; i++) {
@@ -80,14 +77,13 @@ static size_t take_entries(const char *answer, bool quiet, struct pk_buf *cursor
 			print_entry(entry);
 		count++;
 	}
-	pk_strs_release(&lines);
 	return count;
 }
 
 /* Returns how many entries came, or a negative code. */
 static int poll_journal(struct remote *r, const char *unit, int lines, struct pk_buf *cursor)
 {
-	struct pk_buf target = PK_BUF_INIT, answer = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT, answer = PK_BUF_INIT;
 
 	/* Without any line there would be no cursor to go on from. */
 	pk_buf_printf(&target, "/v1/journal?lines=%d%s", lines > 0 ? lines : 1, unit);
@@ -98,15 +94,13 @@ static int poll_journal(struct remote *r, const char *unit, int lines, struct pk
 	int rc = node_ask(r, r->cli->args.items[0], q, &answer);
 	if (rc == 0)
 		rc = (int)take_entries(pk_buf_str(&answer), lines == 0, cursor);
-	pk_buf_release(&target);
-	pk_buf_release(&answer);
 	return rc;
 }
 
 /* Ends only with an error, or when the output is closed. */
 static int follow(struct remote *r, const char *unit)
 {
-	struct pk_buf cursor = PK_BUF_INIT;
+	pk_buf_auto_t cursor = PK_BUF_INIT;
 	int rc = poll_journal(r, unit, r->cli->set.journal_lines, &cursor);
 	bool was_away = false;
 
@@ -119,15 +113,15 @@ static int follow(struct remote *r, const char *unit)
 		was_away = rc == PK_ETIMEDOUT;
 		rc = was_away ? 0 : rc;
 	}
-	pk_buf_release(&cursor);
 	return rc < 0 ? rc : 0;
 }
 
 static int print_last(struct remote *r, const char *word, const char *unit)
 {
-	char *target = pk_asprintf("/v1/logs?lines=%d%s", r->cli->set.journal_lines, unit);
+	pk_text_auto_t *target = pk_asprintf("/v1/logs?lines=%d%s", r->cli->set.journal_lines,
+					     unit);
 	const struct node_request q = { .target = target, .timeout_ms = NODE_TOOLS_MS };
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = node_ask(r, r->cli->args.items[0], q, &text);
 	bool is_empty = rc == 0 && r->cli->set.journal_lines > 0 &&
 			strncmp(pk_buf_str(&text), NO_ENTRIES, strlen(NO_ENTRIES)) == 0;
@@ -136,8 +130,6 @@ static int print_last(struct remote *r, const char *word, const char *unit)
 		cli_print(&text, text.data[text.len - 1] != '\n');
 	if (is_empty && *word != '\0' && unit_of(word) == word)
 		note_daemon_names(word);
-	pk_buf_release(&text);
-	free(target);
 	return rc;
 }
 
@@ -148,9 +140,7 @@ int cmd_node_logs(struct remote *r)
 	if (*word != '\0' && !form_spelled(word, FORM_ALNUM "@._-", UINT8_MAX))
 		return pk_err_set(&r->err, PK_EINVAL, "%s: want a unit such as paddock-agent",
 				  word);
-	char *unit = pk_asprintf("%s%s", *word != '\0' ? "&unit=" : "", unit_of(word));
-	int rc = r->cli->set.follow ? follow(r, unit) : print_last(r, word, unit);
+	pk_text_auto_t *unit = pk_asprintf("%s%s", *word != '\0' ? "&unit=" : "", unit_of(word));
 
-	free(unit);
-	return rc;
+	return r->cli->set.follow ? follow(r, unit) : print_last(r, word, unit);
 }

@@ -44,7 +44,7 @@ static bool take_if_named(const json_t *node, struct peer *peer)
 /* A control node of a secure cluster lists all machines. In an open cluster each node knows only itself. */
 static void ask_cluster(struct remote *r, const json_t *index, struct peer *peer)
 {
-	struct pk_strs known = PK_STRS_INIT;
+	pk_strs_auto_t known = PK_STRS_INIT;
 	bool done = secrets_nodes(r, false, &known) != 0 || pk_strs_has(&known, peer->host);
 
 	for (size_t i = 0; !done && i < known.count; i++) {
@@ -62,7 +62,6 @@ static void ask_cluster(struct remote *r, const json_t *index, struct peer *peer
 			done = done || take_if_named(machine, peer);
 		done |= list != NULL;
 	}
-	pk_strs_release(&known);
 }
 
 int node_find(struct remote *r, const char *node, struct peer *out)

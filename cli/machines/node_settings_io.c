@@ -71,42 +71,39 @@ static int await_verdict(struct remote *r, const char *node, const char *old_boo
 
 static void print_warnings(const char *answer)
 {
-	struct pk_strs lines = pk_strs_split(answer, "\n");
+	pk_strs_auto_t lines = pk_strs_split(answer, "\n");
 
 	for (size_t i = 0; i < lines.count; i++)
 		if (seed_suffix(lines.items[i], SEED_WARNING) != NULL)
 			cli_note("Warning: %s", seed_suffix(lines.items[i], SEED_WARNING));
-	pk_strs_release(&lines);
 }
 
 int node_settings_send(struct remote *r, const char *node, struct pk_bytes lines)
 {
 	const struct cli *c = r->cli;
-	struct pk_buf answer = PK_BUF_INIT;
-	char *target = pk_asprintf("/v1/settings?%s%s", c->set.next_boot ? "later" : "now",
-				   c->set.no_trial ? "&no_trial" : "");
+	pk_buf_auto_t answer = PK_BUF_INIT;
+	pk_text_auto_t *target = pk_asprintf("/v1/settings?%s%s",
+					     c->set.next_boot ? "later" : "now",
+					     c->set.no_trial ? "&no_trial" : "");
 	const struct node_request q = {
 		.method = "PATCH", .target = target, .body = lines, .timeout_ms = NODE_TOOLS_MS
 	};
 	int rc = node_ask(r, node, q, &answer);
 
 	print_warnings(pk_buf_str(&answer));
-	free(target);
-	pk_buf_release(&answer);
 	return rc;
 }
 
 static int send_changes(struct remote *r)
 {
 	const struct pk_strs *args = &r->cli->args;
-	struct pk_buf lines = PK_BUF_INIT;
+	pk_buf_auto_t lines = PK_BUF_INIT;
 	int rc = 0;
 
 	for (size_t i = 1; rc == 0 && i < args->count; i++)
 		rc = image_seed_line(r, args->items[i], &lines);
 	if (rc == 0)
 		rc = node_settings_send(r, args->items[0], pk_buf_bytes(&lines));
-	pk_buf_release(&lines);
 	return rc;
 }
 

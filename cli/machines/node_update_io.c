@@ -98,7 +98,7 @@ static int install(struct update *u, const char *node)
 static int judge(struct update *u, const char *node, const char *old_boot_id)
 {
 	struct pk_err *err = &u->remote->err;
-	json_t *status = node_status(u->remote, node);
+	json_auto_t *status = node_status(u->remote, node);
 	int rc = 0;
 
 	if (value_at(status, "slot") == NULL || value_is(status, "boot_id", old_boot_id))
@@ -114,7 +114,6 @@ static int judge(struct update *u, const char *node, const char *old_boot_id)
 							      : value_str(status, "problem"));
 	else
 		recovery_key_save(u->remote, node, status);
-	json_decref(status);
 	return rc;
 }
 
@@ -152,7 +151,7 @@ static int check_bundle(struct update *u, const char *node, const json_t *status
 
 static int update_alone(struct update *u, const char *node)
 {
-	json_t *before = node_status(u->remote, node);
+	json_auto_t *before = node_status(u->remote, node);
 	int rc;
 
 	if (before == NULL || check_bundle(u, node, before) != 0)
@@ -163,7 +162,6 @@ static int update_alone(struct update *u, const char *node)
 		rc = u->remote->err.code;
 	else
 		rc = reboot_into(u, node, before);
-	json_decref(before);
 	return rc;
 }
 
@@ -183,10 +181,9 @@ static int remove_extension(struct update *u, const char *node, const char *name
 	if (!form_spelled(name, FORM_ALNUM "-", UINT8_MAX))
 		return pk_err_set(&u->remote->err, PK_EINVAL,
 				  "%s: want the name of an extension, such as docker", name);
-	char *target = pk_asprintf("/v1/extensions?name=%s", name);
-	int rc = order(u, node, "DELETE", target);
-	free(target);
-	return rc;
+	pk_text_auto_t *target = pk_asprintf("/v1/extensions?name=%s", name);
+
+	return order(u, node, "DELETE", target);
 }
 
 int cmd_node_extend(struct remote *r)
@@ -283,14 +280,15 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 {
 	static const char *const wishes[] = { "auto", "keep", "stop" };
 	const struct cli_settings *set = &u->remote->cli->set;
-	char *target = pk_asprintf("/v1/drain?%sunreplaced=%s", preview != NULL ? "dry_run&" : "",
-				   wishes[set->unreplaced]);
+	pk_text_auto_t *target = pk_asprintf("/v1/drain?%sunreplaced=%s",
+					     preview != NULL ? "dry_run&" : "",
+					     wishes[set->unreplaced]);
 	const struct node_request q = { .method = "PUT",
 					.target = target,
 					.timeout_ms = set->node_wait_ms };
-	struct pk_buf output = PK_BUF_INIT;
+	pk_buf_auto_t output = PK_BUF_INIT;
 	int rc = node_ask(u->remote, node, q, &output);
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&output), "\n");
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&output), "\n");
 
 	for (size_t i = 0; rc == 0 && i < lines.count; i++) {
 		if (lines.items[i][0] == '{' && preview != NULL && *preview == NULL)
@@ -298,9 +296,6 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 		else if (news != NULL && strstr(lines.items[i], news) != NULL)
 			cli_note("%s: %s", node, strstr(lines.items[i], news));
 	}
-	pk_strs_release(&lines);
-	pk_buf_release(&output);
-	free(target);
 	return rc;
 }
 
@@ -320,14 +315,13 @@ static int read_apps(struct update *u, size_t index, json_t **services)
 static int check_apps(struct update *u, size_t index, json_t *before)
 {
 	json_auto_t *baseline = availability_baseline(before);
-	struct pk_buf losses = PK_BUF_INIT;
+	pk_buf_auto_t losses = PK_BUF_INIT;
 	json_auto_t *services = NULL;
 	int rc = read_apps(u, index, &services);
 
 	if (rc == 0 && (availability_losses(baseline, services, true, &losses) > 0 ||
 			availability_not_back(before, services, &losses) > 0))
 		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
-	pk_buf_release(&losses);
 	return rc;
 }
 

@@ -10,12 +10,10 @@
 
 static bool file_holds(struct remote *r, const char *file, const struct pk_buf *key)
 {
-	struct pk_buf saved = PK_BUF_INIT;
-	bool same = secrets_load(r, file, &saved) == 0 &&
-		    pk_bytes_eq(pk_buf_bytes(&saved), pk_buf_bytes(key));
+	pk_buf_auto_t saved = PK_BUF_INIT;
 
-	pk_buf_release(&saved);
-	return same;
+	return secrets_load(r, file, &saved) == 0 &&
+	       pk_bytes_eq(pk_buf_bytes(&saved), pk_buf_bytes(key));
 }
 
 static int store_once(struct remote *r, const char *name, const struct pk_buf *key)
@@ -42,7 +40,7 @@ static int store_once(struct remote *r, const char *name, const struct pk_buf *k
 void recovery_key_save(struct remote *r, const char *node, const json_t *status)
 {
 	const struct node_request q = { .target = "/v1/recovery-key" };
-	struct pk_buf key = PK_BUF_INIT;
+	pk_buf_auto_t key = PK_BUF_INIT;
 
 	if (value_flag(status, "has_recovery_key") &&
 	    (secrets_require(r, "admin.pem") != 0 || node_ask(r, node, q, &key) != 0 ||
@@ -50,5 +48,4 @@ void recovery_key_save(struct remote *r, const char *node, const json_t *status)
 		cli_note("Warning: the recovery key of %s was not saved, and paddock node status "
 			 "tries again: %s",
 			 node, r->err.text);
-	pk_buf_release(&key);
 }

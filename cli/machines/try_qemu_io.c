@@ -6,7 +6,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/system/program_path.h"
-#include "base/text.h"
 #include "cli/local/cluster_make_io.h"
 #include "cli/machines/node_io.h"
 #include "net/proc.h"
@@ -40,14 +39,12 @@ uint16_t try_host_port(const struct try_rack *rack, int node, enum try_port kind
 /* Some hosts have a /dev/kvm without the processor's support, under which the node's kernel hardly moves. */
 bool try_has_kvm(void)
 {
-	struct pk_buf cpus = PK_BUF_INIT;
-	bool usable = access("/dev/kvm", R_OK | W_OK) == 0 &&
-		      pk_file_read("/proc/cpuinfo", TEXT_BYTES_MAX, &cpus, &PK_ERR_INIT) == 0 &&
-		      (strstr(pk_buf_str(&cpus), " vmx ") != NULL ||
-		       strstr(pk_buf_str(&cpus), " svm ") != NULL);
+	pk_buf_auto_t cpus = PK_BUF_INIT;
 
-	pk_buf_release(&cpus);
-	return usable;
+	return access("/dev/kvm", R_OK | W_OK) == 0 &&
+	       pk_file_read("/proc/cpuinfo", TEXT_BYTES_MAX, &cpus, &PK_ERR_INIT) == 0 &&
+	       (strstr(pk_buf_str(&cpus), " vmx ") != NULL ||
+		strstr(pk_buf_str(&cpus), " svm ") != NULL);
 }
 
 /* These files hold both the code and the variables, so QEMU can take one as its BIOS. */
@@ -81,7 +78,7 @@ int try_check_tools(struct remote *r, const struct try_rack *rack)
 static void PK_PRINTF(3, 4)
 	add_option(struct pk_strs *words, const char *name, const char *fmt, ...)
 {
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 	va_list args;
 
 	va_start(args, fmt);
@@ -89,7 +86,6 @@ static void PK_PRINTF(3, 4)
 	va_end(args);
 	pk_strs_add(words, pk_bytes_str(name));
 	pk_strs_add(words, pk_buf_bytes(&value));
-	pk_buf_release(&value);
 }
 
 /* Takes the options. Their paths are relative, so the folder's name needs no quoting and may be long. */
@@ -98,7 +94,7 @@ static int spawn(struct remote *r, struct try_rack *rack, int index, struct pk_s
 	static const char *const common[] = { QEMU, "-nodefaults", "-no-user-config", "-display",
 					      "none" };
 	const char **argv = pk_alloc((PK_COUNT(common) + options->count + 1) * sizeof(*argv));
-	char *log = try_path(rack, index, "qemu.log");
+	pk_text_auto_t *log = try_path(rack, index, "qemu.log");
 
 	memcpy(argv, common, sizeof(common));
 	memcpy(argv + PK_COUNT(common), options->items, options->count * sizeof(*argv));
@@ -115,23 +111,19 @@ static int spawn(struct remote *r, struct try_rack *rack, int index, struct pk_s
 	int rc = proc != NULL ? 0 : r->err.code;
 	net_proc_free(proc);
 	pk_strs_release(options);
-	free(log);
 	free(argv);
 	return rc;
 }
 
 static int refuse_ended(struct remote *r, const struct try_rack *rack, int index)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	char *log = try_path(rack, index, "qemu.log");
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *log = try_path(rack, index, "qemu.log");
 
 	pk_ignore(pk_file_read(log, TEXT_BYTES_MAX, &text, &PK_ERR_INIT), "the path is told too");
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\n");
 	pk_err_set(&r->err, PK_EIO, "QEMU has ended: %s (%s)",
 		   lines.count > 0 ? lines.items[lines.count - 1] : "it says nothing", log);
-	pk_strs_release(&lines);
-	pk_buf_release(&text);
-	free(log);
 	return r->err.code;
 }
 
@@ -156,7 +148,7 @@ static bool are_ports_free(const struct try_rack *rack)
 static void add_user_network(const struct remote *r, const struct try_rack *rack, int node,
 			     struct pk_strs *options)
 {
-	struct pk_buf forwards = PK_BUF_INIT;
+	pk_buf_auto_t forwards = PK_BUF_INIT;
 
 	for (enum try_port kind = 0; kind < TRY_PORT_COUNT; kind++)
 		pk_buf_printf(&forwards, ",hostfwd=tcp:127.0.0.1:%u-" TRY_UPLINK ":%u",
@@ -164,7 +156,6 @@ static void add_user_network(const struct remote *r, const struct try_rack *rack
 	add_option(options, "-netdev", "user,id=host,ipv6=off,restrict=%s%s",
 		   r->cli->set.offline ? "on" : "off", pk_buf_str(&forwards));
 	add_option(options, "-device", "virtio-net-pci,netdev=host,romfile=");
-	pk_buf_release(&forwards);
 }
 
 static bool has_sockets(const struct try_rack *rack)
@@ -172,10 +163,9 @@ static bool has_sockets(const struct try_rack *rack)
 	bool found = true;
 
 	for (int node = 1; found && node <= rack->node_count; node++) {
-		char *path = try_path(rack, node, "socket");
+		pk_text_auto_t *path = try_path(rack, node, "socket");
 
 		found = access(path, F_OK) == 0;
-		free(path);
 	}
 	return found;
 }
@@ -190,10 +180,9 @@ int try_start_switch(struct remote *r, struct try_rack *rack)
 					  ports[TRY_PORT_GATEWAY].host);
 	add_option(&options, "-machine", "none");
 	for (int node = 1; node <= rack->node_count; node++) {
-		char *path = try_path(rack, node, "socket");
+		pk_text_auto_t *path = try_path(rack, node, "socket");
 
 		pk_ignore(unlink(path), "there may be none from an earlier start");
-		free(path);
 		add_option(&options, "-netdev",
 			   "stream,id=cable%d,server=on,addr.type=unix,addr.path=node%d.socket",
 			   node, node);

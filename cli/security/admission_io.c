@@ -37,12 +37,12 @@ int cmd_admission_show(struct remote *r)
 static int include_ca(json_t *policy, const char *policy_file, struct pk_err *err)
 {
 	const char *ca = value_text(policy, "webhook.ca"), *slash = strrchr(policy_file, '/');
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (ca == NULL || strstr(ca, "-----BEGIN") != NULL)
 		return 0;
 	int prefix = *ca != '/' && slash != NULL ? (int)(slash + 1 - policy_file) : 0;
-	char *path = pk_asprintf("%.*s%s", prefix, policy_file, ca);
+	pk_text_auto_t *path = pk_asprintf("%.*s%s", prefix, policy_file, ca);
 	int rc = pk_file_read(path, CA_BYTES_MAX, &text, err);
 
 	if (rc == 0 && strstr(pk_buf_str(&text), "PRIVATE KEY") != NULL)
@@ -51,8 +51,6 @@ static int include_ca(json_t *policy, const char *policy_file, struct pk_err *er
 	if (rc == 0)
 		json_object_set_new(value_at(policy, "webhook"), "ca",
 				    value_string(pk_buf_str(&text)));
-	pk_buf_release(&text);
-	free(path);
 	return rc == 0 ? 0 : pk_err_wrap(err, "webhook.ca");
 }
 

@@ -64,7 +64,7 @@ static void print_records(const json_t *records, bool is_cut)
 static int search(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 	json_auto_t *answer = NULL;
 
 	pk_buf_printf(&target, "/audit/v1/records?limit=%d", (int)set->audit_lines);
@@ -81,7 +81,6 @@ static int search(struct remote *r)
 				    &(struct request){ .target = pk_buf_str(&target),
 						       .timeout_ms = READING_MS },
 				    &answer);
-	pk_buf_release(&target);
 	if (rc != 0)
 		return rc;
 	const json_t *records = value_at(answer, "records");
@@ -114,7 +113,7 @@ static void print_verdict(const json_t *result)
 
 static json_t *verify_at(struct remote *r, const struct peer *gateway)
 {
-	struct pk_buf address = PK_BUF_INIT;
+	pk_buf_auto_t address = PK_BUF_INIT;
 	json_t *result = NULL;
 
 	if (remote_ask(r, gateway,
@@ -127,7 +126,6 @@ static json_t *verify_at(struct remote *r, const struct peer *gateway)
 	}
 	peer_format(gateway, &address);
 	json_object_set_new(result, "gateway", value_string(pk_buf_str(&address)));
-	pk_buf_release(&address);
 	return result;
 }
 

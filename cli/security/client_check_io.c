@@ -12,7 +12,7 @@
 static void judge_session(const json_t *trust, const char *login, json_t *rows)
 {
 	enum { ADDRESS, SESSION, CERTIFICATE, SCHEMES };
-	struct pk_strs words = pk_strs_split(login, " ,");
+	pk_strs_auto_t words = pk_strs_split(login, " ,");
 	const char *id = words.count > SCHEMES ? words.items[CERTIFICATE] : NULL;
 	const json_t *client = json_object_get(value_at(trust, "clients"), id);
 	bool is_known = pk_strs_has(&words, "x509") || pk_strs_has(&words, "sasl") ||
@@ -25,13 +25,12 @@ static void judge_session(const json_t *trust, const char *login, json_t *rows)
 					"certificate", client != NULL ? id : NULL, "address",
 					words.items[ADDRESS], "session", words.items[SESSION],
 					"shut_out_by", is_known ? BY_ROTATION : BY_CLOSING));
-	pk_strs_release(&words);
 }
 
 static int ask_server(struct remote *r, const struct fleet *f, const char *address, json_t *rows)
 {
 	struct zk_control control = { .cli = r->cli, .loop = r->loop, .tls = r->tls };
-	struct pk_buf server = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t server = PK_BUF_INIT, text = PK_BUF_INIT;
 	struct pk_bytes body;
 
 	seed_add_endpoint(
@@ -41,13 +40,10 @@ static int ask_server(struct remote *r, const struct fleet *f, const char *addre
 	if (rc == 0 &&
 	    (rc = zk_control_ask(&control, ZK_MOVE_LOGINS, PK_BYTES_NONE, &body, &r->err)) == 0)
 		pk_buf_add_bytes(&text, body);
-	struct pk_strs logins = pk_strs_split(pk_buf_str(&text), "\n");
+	pk_strs_auto_t logins = pk_strs_split(pk_buf_str(&text), "\n");
 	for (size_t i = 0; i < logins.count; i++)
 		judge_session(f->trust, logins.items[i], rows);
-	pk_strs_release(&logins);
 	zk_control_close(&control);
-	pk_buf_release(&server);
-	pk_buf_release(&text);
 	return rc;
 }
 

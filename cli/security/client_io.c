@@ -73,13 +73,12 @@ static char *make_directory(struct remote *r, const char *path)
 static json_t *request_certificate(struct remote *r, bool is_local, const char *name,
 				   struct pk_buf *key)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (trust_signing_request_make(key, &text, &r->err) != 0)
 		return NULL;
 	json_auto_t *wish = json_pack("{s:s, s:s, s:I}", "name", name, "request", pk_buf_str(&text),
 				      "life_s", (json_int_t)r->cli->set.client_days * 86400);
-	pk_buf_release(&text);
 	if (is_local)
 		return local_clients_add(r->cli, wish, &r->err);
 	return machine_ask_cluster(r, (struct node_request){ .method = "POST",
@@ -146,20 +145,18 @@ static void say_usage(const char *name, const char *dir, const json_t *answer)
 int cmd_client_add(struct remote *r)
 {
 	const char *name = r->cli->args.items[0], *out = r->cli->set.client_out;
-	struct pk_buf key = PK_BUF_INIT;
+	pk_buf_auto_t key = PK_BUF_INIT;
 	bool is_local;
 
 	if (trust_client_name_check(name, &r->err) != 0 || choose_cluster(r, &is_local) != 0)
 		return r->err.code;
-	char *dir = make_directory(r, out != NULL ? out : name);
+	pk_text_auto_t *dir = make_directory(r, out != NULL ? out : name);
 	if (dir == NULL)
 		return r->err.code;
 	json_auto_t *answer = request_certificate(r, is_local, name, &key);
 	int rc = answer != NULL ? write_files(r, dir, answer, pk_buf_bytes(&key)) : r->err.code;
 	if (rc == 0)
 		say_usage(name, dir, answer);
-	pk_buf_release(&key);
-	free(dir);
 	return rc;
 }
 
@@ -216,13 +213,12 @@ int cmd_client_revoke(struct remote *r)
 
 	if (trust_client_name_check(name, &r->err) != 0 || choose_cluster(r, &is_local) != 0)
 		return r->err.code;
-	char *target = pk_asprintf("/v1/clients?name=%s", name);
+	pk_text_auto_t *target = pk_asprintf("/v1/clients?name=%s", name);
 	const struct node_request q = { .method = "DELETE",
 					.target = target,
 					.timeout_ms = CHANGE_MS };
 	json_auto_t *revoked = is_local ? local_clients_revoke(r->cli, name, &r->err)
 					: machine_ask_cluster(r, q);
-	free(target);
 	if (revoked == NULL)
 		return r->err.code;
 	json_object_foreach (revoked, id, client)

@@ -125,7 +125,7 @@ static int check_other_context(struct remote *r)
 {
 	static bool
 		is_checked; /* A rotation logs in again, while its folder is ahead of the context. */
-	struct pk_buf admin = PK_BUF_INIT, ca = PK_BUF_INIT;
+	pk_buf_auto_t admin = PK_BUF_INIT, ca = PK_BUF_INIT;
 	struct pk_err unused = PK_ERR_INIT;
 	struct context c;
 
@@ -150,8 +150,6 @@ static int check_other_context(struct remote *r)
 			 ", not on that of the context %s. For that cluster, add --secrets %s",
 			 c.name, context_folder() != NULL ? context_folder() : "DIR");
 	context_release(&c);
-	pk_buf_release(&admin);
-	pk_buf_release(&ca);
 	return refuses ? r->err.code : 0;
 }
 
@@ -173,21 +171,20 @@ int secrets_login(struct remote *r)
 
 static int issue(struct remote *r, const char *name, const char *alt_names, struct pk_buf *out)
 {
-	struct pk_buf authority = PK_BUF_INIT;
+	pk_buf_auto_t authority = PK_BUF_INIT;
 	int rc = secrets_load(r, "authority.pem", &authority);
 
 	if (rc == 0)
 		rc = net_cert_make(
 			&(struct net_cert_request){ name, alt_names, pk_buf_bytes(&authority) },
 			out, out, &r->err);
-	pk_buf_release(&authority);
 	return rc;
 }
 
 /* ca.pem is written last: a folder that has it is never made anew. */
 static int create_open(struct remote *r)
 {
-	struct pk_buf ca = PK_BUF_INIT, authority = PK_BUF_INIT, admin = PK_BUF_INIT,
+	pk_buf_auto_t ca = PK_BUF_INIT, authority = PK_BUF_INIT, admin = PK_BUF_INIT,
 		      key = PK_BUF_INIT;
 	int rc = net_cert_make(&(struct net_cert_request){ .common_name = "Paddock cluster" }, &ca,
 			       &authority, &r->err);
@@ -202,10 +199,6 @@ static int create_open(struct remote *r)
 	else
 		cli_note("A new cluster: its keys are in %s. Keep that directory safe.",
 			 path_of(r, "").text);
-	pk_buf_release(&ca);
-	pk_buf_release(&authority);
-	pk_buf_release(&admin);
-	pk_buf_release(&key);
 	return rc;
 }
 
@@ -225,32 +218,29 @@ json_t *secrets_index(struct remote *r)
 
 char *secrets_context_with_node(const char *name, const char *address)
 {
-	struct pk_strs contexts = context_names();
+	pk_strs_auto_t contexts = context_names();
 	char *found = NULL;
 
 	for (size_t i = 0; found == NULL && i < contexts.count; i++) {
 		const struct secrets_path folder = folder_of_context(contexts.items[i]);
-		char *path = pk_asprintf("%s/nodes.json", folder.text);
+		pk_text_auto_t *path = pk_asprintf("%s/nodes.json", folder.text);
 		json_auto_t *index = *folder.text != '\0' ? json_load_file(path, 0, NULL) : NULL;
 		const char *other = json_string_value(
 			json_object_get(value_at(index, "names"), name));
 
 		if (other != NULL && strcmp(other, address) != 0)
 			found = pk_strdup(contexts.items[i]);
-		free(path);
 	}
-	pk_strs_release(&contexts);
 	return found;
 }
 
 static int write_nodes(struct remote *r, const json_t *doc)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	value_format(doc, &text);
-	int rc = secrets_store(r, "nodes.json", &text);
-	pk_buf_release(&text);
-	return rc;
+
+	return secrets_store(r, "nodes.json", &text);
 }
 
 int secrets_set_forwards(struct remote *r, json_t *forwards)
@@ -349,10 +339,9 @@ static int record(struct remote *r, json_t *doc, json_t *seed)
 			note_node(doc, address, 0);
 		return 0;
 	}
-	struct pk_strs founders = seed_list(seed, "members");
+	pk_strs_auto_t founders = seed_list(seed, "members");
 	for (size_t i = 0; i < founders.count; i++)
 		note_node(doc, founders.items[i], (int64_t)i + 1);
-	pk_strs_release(&founders);
 
 	int64_t number = seed_number(seed, "number");
 	if (number == 0)
@@ -368,7 +357,7 @@ static int record(struct remote *r, json_t *doc, json_t *seed)
 /* Sets a key of the seed, unless the user has already given it. */
 static int offer(struct remote *r, json_t *seed, const char *key, struct pk_bytes value)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (seed_text(seed, key) != NULL)
 		return 0;
@@ -376,16 +365,15 @@ static int offer(struct remote *r, json_t *seed, const char *key, struct pk_byte
 		pk_base64_encode(value, &text);
 	else
 		pk_buf_add_bytes(&text, value);
-	int rc = seed_set(seed, key, pk_buf_str(&text), SEED_NEW, &r->err);
-	pk_buf_release(&text);
-	return rc;
+
+	return seed_set(seed, key, pk_buf_str(&text), SEED_NEW, &r->err);
 }
 
 static int add_key_or_token(struct remote *r, json_t *seed)
 {
 	const struct trust_claim claim = { seed_number(seed, "number"), seed_text(seed, "address"),
 					   value_text_or(seed, "replace", "") };
-	struct pk_buf key = PK_BUF_INIT;
+	pk_buf_auto_t key = PK_BUF_INIT;
 	int rc = secrets_load(r, "cluster.key", &key);
 
 	key.len = pk_text_line(pk_buf_bytes(&key)).len;
@@ -395,7 +383,6 @@ static int add_key_or_token(struct remote *r, json_t *seed)
 		rc = offer(r, seed, "token", pk_bytes_str(token.text));
 	else if (rc == 0)
 		rc = offer(r, seed, "cluster.key", pk_buf_bytes(&key));
-	pk_buf_release(&key);
 	return rc;
 }
 
@@ -411,7 +398,7 @@ static int offer_all_daemons(struct remote *r, json_t *seed)
 
 static int add_credentials(struct remote *r, json_t *seed)
 {
-	struct pk_buf ca = PK_BUF_INIT, identity = PK_BUF_INIT;
+	pk_buf_auto_t ca = PK_BUF_INIT, identity = PK_BUF_INIT;
 	bool control = seed_runs(seed, "store");
 	const char *names = control ? "DNS:" TRUST_NODE ",DNS:" TRUST_CONTROL : "DNS:" TRUST_NODE;
 	bool failed = (control && add_key_or_token(r, seed) != 0) ||
@@ -420,8 +407,6 @@ static int add_credentials(struct remote *r, json_t *seed)
 		      issue(r, seed_text(seed, "name"), names, &identity) != 0 ||
 		      offer(r, seed, "tls.identity", pk_buf_bytes(&identity)) != 0;
 
-	pk_buf_release(&ca);
-	pk_buf_release(&identity);
 	return failed ? r->err.code : seed_finish(seed, &r->err);
 }
 
@@ -437,14 +422,13 @@ static int add_secure_credentials(struct remote *r, json_t *seed)
 
 static int create_secure(struct remote *r)
 {
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	int rc = secure_folder_create(r, &password);
 
 	if (rc == 0)
 		cli_note("A new secure cluster: its keys are in %s. Keep that directory safe. The "
 			 "first password of the user admin is %s",
 			 path_of(r, "").text, pk_buf_str(&password));
-	pk_buf_release(&password);
 	return rc;
 }
 
@@ -476,7 +460,7 @@ static int enrol_locked(struct remote *r, json_t *seed)
 	if ((is_new && (wants_open(seed) ? create_open(r) : create_secure(r)) != 0) ||
 	    check_kind(r, seed) != 0)
 		return r->err.code;
-	json_t *doc = secrets_index(r);
+	json_auto_t *doc = secrets_index(r);
 	int rc = doc != NULL ? record(r, doc, seed) : r->err.code;
 	if (rc == 0)
 		rc = secrets_has(r, SECRETS_CLUSTER_ID) ? add_secure_credentials(r, seed)
@@ -485,7 +469,6 @@ static int enrol_locked(struct remote *r, json_t *seed)
 		record_name(doc, seed);
 		rc = write_nodes(r, doc);
 	}
-	json_decref(doc);
 	return rc;
 }
 

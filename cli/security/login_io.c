@@ -13,7 +13,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/gateway_io.h"
-#include "cli/place_io.h"
 #include "cli/security/password_io.h"
 #include "trust/issue_io.h"
 
@@ -89,15 +88,14 @@ static bool is_fingerprint(const char *typed, const char *hex)
 
 static bool is_confirmed(const char *fingerprint)
 {
-	struct pk_buf answer = PK_BUF_INIT;
+	pk_buf_auto_t answer = PK_BUF_INIT;
 
 	cli_note("The cluster's certificate authority has the SHA-256 fingerprint");
 	cli_note("  %s", fingerprint);
 	cli_note("On a control machine, sudo paddock context shows the true one.");
-	bool yes = terminal_ask("Are they the same? [y/N] ", &answer) &&
-		   tolower((unsigned char)*pk_buf_str(&answer)) == 'y';
-	pk_buf_release(&answer);
-	return yes;
+
+	return terminal_ask("Are they the same? [y/N] ", &answer) &&
+	       tolower((unsigned char)*pk_buf_str(&answer)) == 'y';
 }
 
 /* Appends those of the offered authorities that the person vouches for. */
@@ -130,7 +128,7 @@ static int choose_authorities(struct login *l, const char *offered, struct pk_bu
 
 static int trust_on_confirmation(struct login *l)
 {
-	struct pk_buf offered = PK_BUF_INIT, chosen = PK_BUF_INIT;
+	pk_buf_auto_t offered = PK_BUF_INIT, chosen = PK_BUF_INIT;
 	char path[64];
 	int rc = fetch_authorities(l, &offered);
 
@@ -140,8 +138,6 @@ static int trust_on_confirmation(struct login *l)
 			write(l->ca_fd, chosen.data, chosen.len) != (ssize_t)chosen.len))
 		rc = pk_err_set(&l->r->err, PK_EIO, "a file in memory: %s", strerror(errno));
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", l->ca_fd);
-	pk_buf_release(&offered);
-	pk_buf_release(&chosen);
 	return rc == 0 ? try_trusting(l, path, false) : rc;
 }
 
@@ -190,7 +186,7 @@ static int ask_for_token(struct remote *r, const char *member, const char *secre
 static int choose_user(struct remote *r, const char *user_before)
 {
 	const char *known = r->cli->set.login_user != NULL ? r->cli->set.login_user : user_before;
-	struct pk_buf user = PK_BUF_INIT;
+	pk_buf_auto_t user = PK_BUF_INIT;
 	int rc = 0;
 
 	if (known != NULL)
@@ -199,28 +195,25 @@ static int choose_user(struct remote *r, const char *user_before)
 		rc = pk_err_set(&r->err, PK_EINVAL, "say who you are: give --user NAME, or --sso");
 	if (rc == 0)
 		r->context.user = pk_strdup(pk_buf_str(&user));
-	pk_buf_release(&user);
 	return rc;
 }
 
 static int log_in_by_password(struct remote *r)
 {
-	struct pk_buf password = PK_BUF_INIT;
-	char *what = pk_asprintf("Password of %s", r->context.user);
+	pk_buf_auto_t password = PK_BUF_INIT;
+	pk_text_auto_t *what = pk_asprintf("Password of %s", r->context.user);
 	int rc = password_read(r->cli->set.password_file, what, false, &password, &r->err);
 
 	if (rc == 0)
 		rc = ask_for_token(r, "password", pk_buf_str(&password),
 				   "the user or the password is wrong");
-	free(what);
-	pk_buf_release(&password);
 	return rc;
 }
 
 /* Returns an owned token that proves the possession of the key; or NULL with r->err. */
 static char *sign_proof(struct remote *r, const char *key_file)
 {
-	struct pk_buf key = PK_BUF_INIT;
+	pk_buf_auto_t key = PK_BUF_INIT;
 	json_auto_t *claims = json_pack("{s:o, s:I}", "uid", value_string(r->context.user), "exp",
 					(json_int_t)(net_wall_ms() / 1000 + PROOF_LIFE_S));
 	char *proof = NULL;
@@ -234,22 +227,20 @@ static char *sign_proof(struct remote *r, const char *key_file)
 			key_file);
 	if (key.data != NULL)
 		explicit_bzero(key.data, key.len);
-	pk_buf_release(&key);
 	return proof;
 }
 
 static int log_in_by_key(struct remote *r, const char *key_file)
 {
-	char *proof = sign_proof(r, key_file);
+	pk_text_auto_t *proof = sign_proof(r, key_file);
 
 	if (proof == NULL)
 		return r->err.code;
 	r->context.key_file = realpath(key_file, NULL); /* NULL for a pipe */
-	int rc = ask_for_token(
+
+	return ask_for_token(
 		r, "token", proof,
 		"the service account or its key is wrong, or this machine's clock is slow");
-	free(proof);
-	return rc;
 }
 
 /* A login of the same service account as before needs no option. */
@@ -270,7 +261,7 @@ static int log_in_by_name(struct remote *r, const struct context *before)
 static int log_in_by_browser(struct remote *r)
 {
 	json_auto_t *providers = NULL;
-	struct pk_buf token = PK_BUF_INIT, gateway = PK_BUF_INIT;
+	pk_buf_auto_t token = PK_BUF_INIT, gateway = PK_BUF_INIT;
 	const char *id;
 	json_t *provider;
 	size_t count = 0;
@@ -295,8 +286,6 @@ static int log_in_by_browser(struct remote *r)
 				      "this cluster has no single sign-on: give --user NAME");
 	if (rc == 0)
 		r->context.token = pk_strdup(pk_buf_str(&token));
-	pk_buf_release(&token);
-	pk_buf_release(&gateway);
 	return rc;
 }
 
@@ -351,7 +340,7 @@ static int choose_cluster(struct login *l, struct context *before)
 {
 	const struct cli *c = l->r->cli;
 	const char *name = c->set.context_name;
-	struct pk_buf address = PK_BUF_INIT;
+	pk_buf_auto_t address = PK_BUF_INIT;
 	struct peer gateway;
 
 	if (c->args.count == 0 &&
@@ -368,7 +357,6 @@ static int choose_cluster(struct login *l, struct context *before)
 			    : before->name != NULL ? before->name
 						   : gateway.host);
 	l->plain = !gateway.https;
-	pk_buf_release(&address);
 	if (before->name == NULL && context_load(before, l->name, &l->r->err) == 0 &&
 	    (before->gateways.count == 0 || strcmp(before->gateways.items[0], l->address) != 0))
 		context_release(before);

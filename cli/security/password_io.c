@@ -39,14 +39,13 @@ bool terminal_has_person(void)
 
 int terminal_confirm(struct pk_err *err, const char *sentence)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 
 	if (!terminal_has_person())
 		return 0;
 	fputs(sentence, stderr);
 	bool agrees = terminal_ask(" Go on? [y/N] ", &line) && strspn(pk_buf_str(&line), "yY") > 0;
 
-	pk_buf_release(&line);
 	return agrees ? 0 : pk_err_set(err, PK_ESTATE, "not confirmed; nothing was changed");
 }
 
@@ -76,7 +75,7 @@ static bool ask_quietly(const char *what, const char *suffix, struct pk_buf *out
 
 static int from_terminal(const char *what, bool repeat, struct pk_buf *line, struct pk_err *err)
 {
-	struct pk_buf again = PK_BUF_INIT;
+	pk_buf_auto_t again = PK_BUF_INIT;
 
 	if (!ask_quietly(what, "", line))
 		return pk_err_set(err, PK_EINVAL,
@@ -84,7 +83,6 @@ static int from_terminal(const char *what, bool repeat, struct pk_buf *line, str
 				  "--password-file - for standard input");
 	bool same = !repeat || (ask_quietly(what, ", again", &again) &&
 				pk_bytes_eq(pk_buf_bytes(line), pk_buf_bytes(&again)));
-	pk_buf_release(&again);
 	return same ? 0 : pk_err_set(err, PK_EINVAL, "the two entries differ");
 }
 
@@ -105,7 +103,7 @@ static int from_file(const char *file, struct pk_buf *line, struct pk_err *err)
 int password_read(const char *file, const char *what, bool repeat, struct pk_buf *out,
 		  struct pk_err *err)
 {
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 	int rc = file != NULL ? from_file(file, &line, err)
 			      : from_terminal(what, repeat, &line, err);
 	struct pk_bytes password = pk_buf_bytes(&line);
@@ -122,6 +120,5 @@ int password_read(const char *file, const char *what, bool repeat, struct pk_buf
 				what);
 	if (rc == 0)
 		pk_buf_add_bytes(out, password);
-	pk_buf_release(&line);
 	return rc;
 }

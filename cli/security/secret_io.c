@@ -80,7 +80,7 @@ static int restart(struct remote *r, const json_t *user)
 static int restart_users(struct remote *r)
 {
 	json_auto_t *users = json_array();
-	struct pk_buf left = PK_BUF_INIT;
+	pk_buf_auto_t left = PK_BUF_INIT;
 	int rc = find_users(r, SECRET_DECLARED, false, users);
 
 	if (rc == 0 && json_array_size(users) == 0)
@@ -91,14 +91,13 @@ static int restart_users(struct remote *r)
 	add_users(users, &left);
 	if (left.len > 0)
 		cli_note("not restarted: %s", pk_buf_str(&left));
-	pk_buf_release(&left);
 	return rc;
 }
 
 static void name_stale_users(struct remote *r)
 {
 	json_auto_t *users = json_array();
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	if (find_users(r, SECRET_IN_ENVIRONMENT, false, users) != 0)
 		cli_note("%s", r->err.text);
@@ -107,7 +106,6 @@ static void name_stale_users(struct remote *r)
 		cli_note("running tasks keep the old value in their environment: %s; --restart "
 			 "replaces them",
 			 pk_buf_str(&names));
-	pk_buf_release(&names);
 }
 
 /* ---- the value ---- */
@@ -207,7 +205,7 @@ static int store(struct remote *r, struct pk_bytes value, bool *created)
 
 int cmd_secret_set(struct remote *r)
 {
-	struct pk_buf value = PK_BUF_INIT;
+	pk_buf_auto_t value = PK_BUF_INIT;
 	bool created = false;
 
 	if (r->cli->args.count > 1 || strchr(name_of(r), '=') != NULL)
@@ -222,7 +220,6 @@ int cmd_secret_set(struct remote *r)
 		note_invisible_bytes(&value);
 	if (rc == 0)
 		rc = store(r, pk_bytes(pk_buf_str(&value), value.len), &created);
-	pk_buf_release(&value);
 	if (rc != 0)
 		return rc;
 	if (r->cli->set.json)
@@ -270,7 +267,7 @@ int cmd_secret_list(struct remote *r)
 int cmd_secret_rm(struct remote *r)
 {
 	json_auto_t *users = json_array();
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	bool force = r->cli->set.force_secret;
 
 	if (secret_name_check(name_of(r), &r->err) != 0)
@@ -290,7 +287,6 @@ int cmd_secret_rm(struct remote *r)
 		doc_print_line(json_pack("{ss sb}", "name", name_of(r), "removed", true));
 	else if (rc == 0)
 		cli_say("%s is removed", name_of(r));
-	pk_buf_release(&names);
 	return rc;
 }
 

@@ -54,11 +54,10 @@ static int add_rules_and_refresh(struct remote *r, json_t *body)
 			return pk_err_set(&r->err, PK_EINVAL,
 					  "--allow %s: write PATH=GROUP, such as secret/shop=/shop",
 					  rule);
-		char *path = pk_strndup(rule, (size_t)(sign - rule));
+		pk_text_auto_t *path = pk_strndup(rule, (size_t)(sign - rule));
 		json_array_append_new(value_ensure(body, "allow", json_array()),
 				      json_pack("{so so}", "path", value_string(path), "group",
 						value_string(sign + 1)));
-		free(path);
 	}
 	if (r->cli->set.vault_refresh_ms != 0)
 		json_object_set_new(body, "refresh_s",
@@ -68,11 +67,10 @@ static int add_rules_and_refresh(struct remote *r, json_t *body)
 
 static int add_authority(struct remote *r, json_t *body)
 {
-	struct pk_buf pem = PK_BUF_INIT;
+	pk_buf_auto_t pem = PK_BUF_INIT;
 	int rc = pk_file_read(r->cli->set.vault_ca, CA_BYTES_MAX, &pem, &r->err);
 
 	json_object_set_new(body, "ca", value_string(pk_buf_str(&pem)));
-	pk_buf_release(&pem);
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "--vault-ca");
 }
 
@@ -80,13 +78,12 @@ static int add_authority(struct remote *r, json_t *body)
 static int read_login(struct remote *r, const char *what, json_t **word)
 {
 	const char *file = r->cli->set.vault_login;
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 	int rc = password_read(file != NULL || isatty(STDIN_FILENO) ? file : "-", what, false,
 			       &line, &r->err);
 	struct pk_bytes trimmed = pk_text_trim(pk_bytes(pk_buf_str(&line), line.len));
 
 	*word = json_stringn((const char *)trimmed.data, trimmed.len);
-	pk_buf_release(&line);
 	return rc;
 }
 

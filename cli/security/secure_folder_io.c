@@ -48,7 +48,7 @@ static int require_empty(struct remote *r, const char *folder)
 /* ca.pem is written last, so that an interrupted run can be repeated. */
 static int fill(struct remote *r, struct pk_buf *password)
 {
-	struct pk_buf ca = PK_BUF_INIT, admin = PK_BUF_INIT;
+	pk_buf_auto_t ca = PK_BUF_INIT, admin = PK_BUF_INIT;
 	struct cluster_keys keys = { 0 };
 	bool failed = cluster_keys_make(&keys, &r->err) != 0 ||
 		      trust_random(PASSWORD_GROUPS, password, &r->err) != 0 ||
@@ -63,8 +63,6 @@ static int fill(struct remote *r, struct pk_buf *password)
 		      secrets_store(r, "ca.pem", &ca) != 0;
 
 	cluster_keys_release(&keys);
-	pk_buf_release(&ca);
-	pk_buf_release(&admin);
 	return failed ? r->err.code : 0;
 }
 
@@ -77,7 +75,7 @@ int cmd_cluster_create(struct remote *r)
 {
 	const struct cli *given = r->cli;
 	struct cli with_folder = *given;
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	char *folder = given->args.items[0];
 
 	with_folder.set.secrets = folder;
@@ -98,13 +96,12 @@ int cmd_cluster_create(struct remote *r)
 			"KEY=VALUE...",
 			folder);
 	r->cli = given;
-	pk_buf_release(&password);
 	return rc;
 }
 
 int secure_folder_issue(struct remote *r, json_t *seed)
 {
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	struct cluster_keys keys = { 0 };
 	bool failed = load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
 		      secrets_load(r, "authority.pem", &keys.authority) != 0 ||
@@ -121,13 +118,12 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 			 seed_set(seed, "admin.password", pk_buf_str(&password), SEED_NEW,
 				  &r->err) != 0;
 	cluster_keys_release(&keys);
-	pk_buf_release(&password);
 	return failed ? r->err.code : 0;
 }
 
 json_t *secure_folder_convert(struct remote *r)
 {
-	struct pk_buf id = PK_BUF_INIT, password = PK_BUF_INIT, authority = PK_BUF_INIT;
+	pk_buf_auto_t id = PK_BUF_INIT, password = PK_BUF_INIT, authority = PK_BUF_INIT;
 	char fresh[TRUST_NODE_ID_BYTES];
 	json_t *body = NULL;
 	bool failed = secrets_require(r, "authority.pem") != 0 ||
@@ -147,9 +143,6 @@ json_t *secure_folder_convert(struct remote *r)
 		body = json_pack("{s:o, s:o, s:o}", "cluster_id", value_string(pk_buf_str(&id)),
 				 "password", value_string(pk_buf_str(&password)), "authority",
 				 value_string(pk_buf_str(&authority)));
-	pk_buf_release(&id);
-	pk_buf_release(&password);
-	pk_buf_release(&authority);
 	return body;
 }
 
@@ -158,7 +151,7 @@ json_t *secure_folder_convert(struct remote *r)
 /* Loads the context that has this identity, or else gives it a name that is free. Returns whether it is new. */
 static bool find_context(const char *folder, const char *identity, struct context *out)
 {
-	struct pk_strs names = context_names();
+	pk_strs_auto_t names = context_names();
 	bool found = false;
 
 	for (size_t i = 0; !found && i < names.count; i++) {
@@ -177,14 +170,13 @@ static bool find_context(const char *folder, const char *identity, struct contex
 		else
 			out->name = name;
 	}
-	pk_strs_release(&names);
 	return !found;
 }
 
 /* Does as find_context for the key folder, and sets out->identity_file. */
 static int find_own_context(struct remote *r, struct context *out, bool *is_new)
 {
-	char *folder = realpath(secrets_folder(r), NULL);
+	pk_text_auto_t *folder = realpath(secrets_folder(r), NULL);
 
 	if (folder == NULL)
 		return pk_err_sys(&r->err, errno, "%s", secrets_folder(r));
@@ -192,14 +184,13 @@ static int find_own_context(struct remote *r, struct context *out, bool *is_new)
 	*is_new = find_context(folder, identity.text, out);
 	if (*is_new)
 		out->identity_file = pk_strdup(identity.text);
-	free(folder);
 	return 0;
 }
 
 static int save_context(struct remote *r, const char *gateway_port)
 {
-	struct pk_strs hosts = PK_STRS_INIT;
-	struct pk_buf ca = PK_BUF_INIT;
+	pk_strs_auto_t hosts = PK_STRS_INIT;
+	pk_buf_auto_t ca = PK_BUF_INIT;
 	struct context c = { 0 };
 	bool is_new = false;
 	int rc = find_own_context(r, &c, &is_new);
@@ -207,12 +198,11 @@ static int save_context(struct remote *r, const char *gateway_port)
 	if (rc == 0)
 		rc = secrets_nodes(r, true, &hosts);
 	for (size_t i = 0; i < hosts.count; i++) {
-		struct pk_buf gateway = PK_BUF_INIT;
+		pk_buf_auto_t gateway = PK_BUF_INIT;
 
 		seed_add_endpoint(&gateway, hosts.items[i], gateway_port);
 		if (!pk_strs_has(&c.gateways, pk_buf_str(&gateway)))
 			pk_strs_add(&c.gateways, pk_buf_bytes(&gateway));
-		pk_buf_release(&gateway);
 	}
 	if (rc == 0 && (rc = secrets_load(r, "ca.pem", &ca)) == 0)
 		rc = context_save(&c, pk_buf_bytes(&ca), &r->err);
@@ -220,8 +210,6 @@ static int save_context(struct remote *r, const char *gateway_port)
 		cli_note("The context %s is saved and in use: commands reach this cluster with %s.",
 			 c.name, c.identity_file);
 	context_release(&c);
-	pk_strs_release(&hosts);
-	pk_buf_release(&ca);
 	return rc;
 }
 
@@ -234,7 +222,7 @@ void secrets_save_context(struct remote *r, const char *gateway_port)
 
 int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
 {
-	struct pk_buf ca = PK_BUF_INIT;
+	pk_buf_auto_t ca = PK_BUF_INIT;
 	struct context c = { 0 };
 	bool is_new;
 	int rc = find_own_context(r, &c, &is_new);
@@ -248,7 +236,6 @@ int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
 	    (rc = context_save(&c, pk_buf_bytes(&ca), &r->err)) == 0)
 		rc = context_use(c.name, &r->err);
 	context_release(&c);
-	pk_buf_release(&ca);
 	return rc;
 }
 
@@ -266,7 +253,7 @@ int secure_folder_remove_context(struct remote *r)
 
 static bool trusts_one_of(const char *ca_file, const json_t *authorities)
 {
-	struct pk_buf pem = PK_BUF_INIT;
+	pk_buf_auto_t pem = PK_BUF_INIT;
 	bool found = false;
 	const char *id;
 	json_t *certificate;
@@ -275,13 +262,12 @@ static bool trusts_one_of(const char *ca_file, const json_t *authorities)
 		json_object_foreach ((json_t *)authorities, id, certificate)
 			found |= json_string_length(certificate) > 0 &&
 				 strstr(pk_buf_str(&pem), json_string_value(certificate)) != NULL;
-	pk_buf_release(&pem);
 	return found;
 }
 
 static int update_contexts(struct remote *r, const json_t *authorities, struct pk_bytes ca)
 {
-	struct pk_strs names = context_names();
+	pk_strs_auto_t names = context_names();
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < names.count; i++) {
@@ -292,7 +278,6 @@ static int update_contexts(struct remote *r, const json_t *authorities, struct p
 			rc = context_save(&c, ca, &r->err);
 		context_release(&c);
 	}
-	pk_strs_release(&names);
 	return rc;
 }
 
@@ -300,12 +285,11 @@ static int update_contexts(struct remote *r, const json_t *authorities, struct p
 
 static int store_text(struct remote *r, const char *name, const char *text)
 {
-	struct pk_buf content = PK_BUF_INIT;
+	pk_buf_auto_t content = PK_BUF_INIT;
 
 	pk_buf_add_str(&content, text);
-	int rc = secrets_store(r, name, &content);
-	pk_buf_release(&content);
-	return rc;
+
+	return secrets_store(r, name, &content);
 }
 
 /* Keeps what opens a node that is switched off now, so that it can still be reset. */
@@ -317,7 +301,7 @@ static int retire(struct remote *r, const json_t *authorities, const struct pk_b
 
 	json_object_foreach ((json_t *)authorities, id, certificate) {
 		struct pk_bytes ca = pk_bytes_str(json_string_value(certificate));
-		char *dir = pk_asprintf("%s/retired-%.8s", secrets_folder(r), id);
+		pk_text_auto_t *dir = pk_asprintf("%s/retired-%.8s", secrets_folder(r), id);
 
 		if (rc == 0 && trust_cert_is_signed_by(pk_buf_bytes(admin), ca) &&
 		    (pk_dir_make(dir, 0700, &r->err) != 0 ||
@@ -326,22 +310,19 @@ static int retire(struct remote *r, const json_t *authorities, const struct pk_b
 		     pk_file_replace(secrets_path(dir, "admin.pem").text, pk_buf_bytes(admin), 0600,
 				     true, &r->err) != 0))
 			rc = r->err.code;
-		free(dir);
 	}
 	return rc;
 }
 
 static int update_admin(struct remote *r, const json_t *authorities, const char *authority)
 {
-	struct pk_buf old = PK_BUF_INIT, fresh = PK_BUF_INIT;
+	pk_buf_auto_t old = PK_BUF_INIT, fresh = PK_BUF_INIT;
 	int rc = secrets_load(r, "admin.pem", &old);
 
 	if (rc == 0 && !trust_cert_is_signed_by(pk_buf_bytes(&old), pk_bytes_str(authority)) &&
 	    (rc = retire(r, authorities, &old)) == 0 &&
 	    (rc = issue_admin(r, pk_bytes_str(authority), &fresh)) == 0)
 		rc = secrets_store(r, "admin.pem", &fresh);
-	pk_buf_release(&old);
-	pk_buf_release(&fresh);
 	return rc;
 }
 
@@ -367,7 +348,7 @@ static int update_folder(struct remote *r, const json_t *trust_document, const j
 int secure_folder_follow(struct remote *r, const json_t *trust_document, const json_t *secrets)
 {
 	json_t *authorities = value_at(trust_document, "authorities.all"), *certificate;
-	struct pk_buf ca = PK_BUF_INIT;
+	pk_buf_auto_t ca = PK_BUF_INIT;
 	const char *id;
 	int rc = 0;
 
@@ -383,6 +364,5 @@ int secure_folder_follow(struct remote *r, const json_t *trust_document, const j
 		rc = update_folder(r, trust_document, secrets, &ca);
 	if (rc == 0)
 		rc = update_contexts(r, authorities, pk_buf_bytes(&ca));
-	pk_buf_release(&ca);
 	return rc;
 }

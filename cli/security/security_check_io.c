@@ -82,7 +82,7 @@ static int survey_without_gateway(struct check *c, const char *master, bool *is_
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "write --master as zk://HOST:2181/mesos: the store knows all "
 				  "masters and schedulers");
-	char *marathon = pk_asprintf("zk://%s/marathon", url.servers);
+	pk_text_auto_t *marathon = pk_asprintf("zk://%s/marathon", url.servers);
 	const struct survey_config cfg = { .master = master,
 					   .marathon = marathon,
 					   .tls_for = tls_for,
@@ -98,7 +98,6 @@ static int survey_without_gateway(struct check *c, const char *master, bool *is_
 		net_loop_turn(r->loop, true);
 	survey_free(s);
 	election_url_release(&url);
-	free(marathon);
 	json_array_append_new(c->notes,
 			      json_string("DNS servers, balancers, and schedulers outside "
 					  "/marathon: only a gateway knows them, by its flags."));
@@ -191,10 +190,10 @@ static void on_answer(void *owner, void *checked_port, const struct outcome *o)
 	} else if (o->head == NULL) {
 		d->cut_short = true;
 	} else if (exposure_is_answer(o->head->status)) {
-		char *text = pk_asprintf("%s %s", q->body != NULL ? "POST" : "GET", q->target);
+		pk_text_auto_t *text = pk_asprintf("%s %s", q->body != NULL ? "POST" : "GET",
+						   q->target);
 
 		value_set_add(d->open, text);
-		free(text);
 	}
 }
 
@@ -210,11 +209,10 @@ static void ask_path(struct check *c, struct checked_port *d, struct daemon_quer
 static void ask_paths(struct check *c, struct checked_port *d, struct daemon_query q,
 		      const char *list)
 {
-	struct pk_strs paths = pk_strs_split(list, " ");
+	pk_strs_auto_t paths = pk_strs_split(list, " ");
 
 	for (size_t i = 0; i < paths.count; i++)
 		ask_path(c, d, q, paths.items[i]);
-	pk_strs_release(&paths);
 }
 
 static void ask_checked_port(struct check *c, struct checked_port *d, struct net_tls *tls)
@@ -305,8 +303,8 @@ static void add_finding(struct check *c, const struct checked_port *d, const cha
 
 static void judge_nodes(struct check *c, struct checked_port *d)
 {
-	char *server = pk_asprintf(strchr(d->host, ':') != NULL ? "[%s]:%u" : "%s:%u", d->host,
-				   d->port);
+	pk_text_auto_t *server = pk_asprintf(strchr(d->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
+					     d->host, d->port);
 	json_auto_t *open = json_array();
 
 	for (size_t by_tls = 0; by_tls < 2 && json_array_size(open) == 0; by_tls++)
@@ -318,7 +316,6 @@ static void judge_nodes(struct check *c, struct checked_port *d)
 		add_finding(c, d, "lets anybody use Paddock's own nodes", json_incref(open),
 			    "paddock.securityDir closes them; without it, a password in the zk:// "
 			    "URLs of masters and schedulers closes theirs");
-	free(server);
 }
 
 static void judge_checked_port(struct check *c, struct checked_port *d)
@@ -389,7 +386,7 @@ static void judge_teams(struct check *c)
 
 static void print_finding(const json_t *f)
 {
-	struct pk_buf examples = PK_BUF_INIT;
+	pk_buf_auto_t examples = PK_BUF_INIT;
 	size_t count = value_count(f, "examples");
 
 	DOC_EACH (example, value_at(f, "examples"))
@@ -406,7 +403,6 @@ static void print_finding(const json_t *f)
 		cli_say("%s %s%s", value_str(f, "kind"), value_str(f, "finding"),
 			pk_buf_str(&examples));
 	cli_say("    cure: %s", value_str(f, "cure"));
-	pk_buf_release(&examples);
 }
 
 static int report(const struct check *c)

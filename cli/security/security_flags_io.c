@@ -16,7 +16,7 @@
 /* Returns owned, or NULL with r->err. */
 static json_t *settings_of_machine(struct remote *r, const json_t *node)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (!security_is_older(node))
 		return json_incref(value_at(node, "settings.protections"));
@@ -24,7 +24,6 @@ static json_t *settings_of_machine(struct remote *r, const json_t *node)
 				       (struct node_request){ .target = SHARED_ROUTE }, &text) == 0
 				      ? value_parse(pk_buf_bytes(&text), &r->err)
 				      : NULL;
-	pk_buf_release(&text);
 	return json_incref(value_at(answer, "own"));
 }
 
@@ -34,22 +33,20 @@ static void add_prefixed(json_t *flags, const char *prefix, json_t *own)
 	json_t *value;
 
 	json_object_foreach (own, name, value) {
-		char *key = pk_asprintf("%s%s", prefix, name);
+		pk_text_auto_t *key = pk_asprintf("%s%s", prefix, name);
 
 		json_object_set(flags, key, value);
-		free(key);
 	}
 }
 
 static void add_dns_flags(json_t *flags, const json_t *config)
 {
-	struct pk_buf sources = PK_BUF_INIT;
+	pk_buf_auto_t sources = PK_BUF_INIT;
 
 	DOC_EACH (source, value_at(config, "IPSources"))
 		pk_buf_printf(&sources, "%s%s", source.index > 0 ? "," : "",
 			      json_string_value(source.at));
 	json_object_set_new(flags, "dns.ipsources", value_string(pk_buf_str(&sources)));
-	pk_buf_release(&sources);
 }
 
 /* A gateway tells the effects of three flags. Only a setting, or a flag of this version, shows that "all" was chosen. */
@@ -79,20 +76,23 @@ static int ask_daemon(struct remote *r, json_t *daemon, json_t *answers)
 {
 	json_t *flags = value_at(daemon, "flags");
 	const struct pk_daemon *row = pk_daemon_of_kind(value_str(daemon, "kind"));
-	char *target = row == &pk_daemons[DAEMON_MASTER]     ? pk_strdup("/mesos/flags")
-		       : row == &pk_daemons[DAEMON_MARATHON] ? pk_strdup("/marathon/config")
-		       : row == &pk_daemons[DAEMON_DNS]      ? pk_strdup("/mesos_dns/v1/config")
-		       : row == &pk_daemons[DAEMON_GATEWAY]  ? pk_strdup("/paddock/v1/info")
-		       : row == &pk_daemons[DAEMON_AGENT] && value_text(daemon, "id") != NULL
-			       ? pk_asprintf("/agent/%s/flags", value_str(daemon, "id"))
-			       : NULL;
+	pk_text_auto_t *target = row == &pk_daemons[DAEMON_MASTER] ? pk_strdup("/mesos/flags")
+				 : row == &pk_daemons[DAEMON_MARATHON]
+					 ? pk_strdup("/marathon/config")
+				 : row == &pk_daemons[DAEMON_DNS]
+					 ? pk_strdup("/mesos_dns/v1/config")
+				 : row == &pk_daemons[DAEMON_GATEWAY]
+					 ? pk_strdup("/paddock/v1/info")
+				 : row == &pk_daemons[DAEMON_AGENT] &&
+						 value_text(daemon, "id") != NULL
+					 ? pk_asprintf("/agent/%s/flags", value_str(daemon, "id"))
+					 : NULL;
 	json_t *answer = target != NULL ? json_object_get(answers, target) : NULL;
 	int rc = 0;
 
 	if (target != NULL && answer == NULL &&
 	    (rc = remote_gateway(r, &(struct request){ .target = target }, &answer)) == 0)
 		json_object_set_new(answers, target, answer);
-	free(target);
 	if (rc != 0 || answer == NULL)
 		return rc;
 	if (row == &pk_daemons[DAEMON_AGENT] && value_flag(daemon, "has_all_flags"))

@@ -10,7 +10,6 @@
 #include "cli/security/client_state.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "cli/table.h"
-#include "seed/trust_io.h"
 
 #define ABSENT_PAUSE_MS 30000
 #define STEP_MS         30000 /* a control machine gives up on its store after 20 s */
@@ -89,7 +88,7 @@ static int look_when_connected(struct steps *s)
 
 static int check_followed(struct steps *s)
 {
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	int rc = look(s);
 
 	doc_join(value_at(s->trust_document, "lagging"), &names);
@@ -98,7 +97,6 @@ static int check_followed(struct steps *s)
 				"waiting for %s; a machine that is gone for good needs paddock "
 				"cluster remove",
 				pk_buf_str(&names));
-	pk_buf_release(&names);
 	return rc;
 }
 
@@ -365,7 +363,7 @@ static int begin_on(struct steps *s, const char *node)
 /* The next step cannot be undone. A script may have a terminal too, so a person gets a pause and no question. */
 static void warn_of_absent(struct steps *s)
 {
-	struct pk_strs seeded = PK_STRS_INIT;
+	pk_strs_auto_t seeded = PK_STRS_INIT;
 	struct remote *r = s->remote;
 	size_t absent = 0;
 
@@ -378,7 +376,6 @@ static void warn_of_absent(struct steps *s)
 			 seeded.items[i]);
 		absent++;
 	}
-	pk_strs_release(&seeded);
 	if (absent == 0 || !isatty(STDIN_FILENO))
 		return;
 	cli_note("Going on in %d s. To keep such a machine, press Ctrl C, start it, and run the "

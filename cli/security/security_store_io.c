@@ -55,13 +55,12 @@ static void on_create_tried(void *owner, const struct zkc_result *r)
 static void try_create(struct session *s, const char *path)
 {
 	struct zkc_multi *m = zkc_multi_new(s->client);
-	char *child = pk_asprintf("%s/security-check", path);
+	pk_text_auto_t *child = pk_asprintf("%s/security-check", path);
 
 	zkc_multi_create(m, pk_bytes_str(child), PK_BYTES_NONE, zk_acls_open(), ZK_CREATE_EPHEMERAL,
 			 0);
 	zkc_multi_check(m, pk_bytes_str(child), NO_VERSION);
 	zkc_multi_send(m, on_create_tried, question_new(s, path, 0));
-	free(child);
 }
 
 static void on_children(void *owner, const struct zkc_result *r);
@@ -97,11 +96,10 @@ static void on_children(void *owner, const struct zkc_result *r)
 		json_array_append_new(q->session->open, json_sprintf("read %s", q->path));
 	while (r->err == ZK_OK && q->depth < DEPTH_MAX && !holds_data(q) &&
 	       zk_strings_next(&names, &name)) {
-		char *child = pk_asprintf("%s/%.*s", q->depth == 0 ? "" : q->path, (int)name.len,
-					  (const char *)name.data);
+		pk_text_auto_t *child = pk_asprintf("%s/%.*s", q->depth == 0 ? "" : q->path,
+						    (int)name.len, (const char *)name.data);
 
 		visit(q->session, child, q->depth + 1);
-		free(child);
 	}
 	question_done(q, r->err);
 }

@@ -63,7 +63,7 @@ static const char *doubt(const json_t *daemon, const char *key)
 static void judge_removed(const json_t *daemon, const struct pk_removed_flag *flag,
 			  const struct tally *t)
 {
-	char *key = pk_asprintf("%s%s", flag->daemon->prefix, flag->name);
+	pk_text_auto_t *key = pk_asprintf("%s%s", flag->daemon->prefix, flag->name);
 	const char *value = flag_of(daemon, key);
 	bool is_older = security_is_older(daemon);
 	bool holds = value != NULL ? pk_opt_says(value, flag->value) : !is_older;
@@ -83,7 +83,6 @@ static void judge_removed(const json_t *daemon, const struct pk_removed_flag *fl
 		      is_older ? pk_asprintf("upgrade to %s", pk_version)
 			       : pk_strdup("this ends soon after all gateways are upgraded; "
 					   "their logs name any other obstacle"));
-	free(key);
 }
 
 /* A daemon that shows its own flags shows also those that have their default. */
@@ -162,16 +161,15 @@ static json_t *nodes_of(const json_t *entry)
 static json_t *describe_change(const char *sentence, const json_t *entry)
 {
 	json_auto_t *nodes = nodes_of(entry);
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	for (size_t i = 0; i < json_array_size(nodes) && i < NODES_SHOWN_MAX; i++)
 		pk_buf_printf(&names, "%s%s", i > 0 ? ", " : "",
 			      json_string_value(json_array_get(nodes, i)));
 	if (json_array_size(nodes) > NODES_SHOWN_MAX)
 		pk_buf_printf(&names, " and %zu more", json_array_size(nodes) - NODES_SHOWN_MAX);
-	json_t *text = json_sprintf("%s (%s)", sentence, pk_buf_str(&names));
-	pk_buf_release(&names);
-	return text;
+
+	return json_sprintf("%s (%s)", sentence, pk_buf_str(&names));
 }
 
 void security_judge_flags(const json_t *daemon_list, const struct teams_verdict *v)

@@ -1,7 +1,6 @@
 /* paddock user add, list, show, rm, passwd, grant and revoke. The API is DC/OS's /acs/api/v1. */
 #include "cli/security/user_io.h"
 
-#include "base/encode.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -38,11 +37,10 @@ json_t *user_words(const struct pk_strs *words, size_t first)
 	json_t *list = json_array();
 
 	for (size_t i = first; i < words->count; i++) {
-		struct pk_strs parts = pk_strs_split(words->items[i], ",");
+		pk_strs_auto_t parts = pk_strs_split(words->items[i], ",");
 
 		for (size_t k = 0; k < parts.count; k++)
 			json_array_append_new(list, value_string(parts.items[k]));
-		pk_strs_release(&parts);
 	}
 	return list;
 }
@@ -55,7 +53,7 @@ void user_set_text(json_t *body, const char *member, const char *text)
 
 int user_set_file(struct remote *r, json_t *body, const char *member, const char *path)
 {
-	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t raw = PK_BUF_INIT, text = PK_BUF_INIT;
 
 	if (path == NULL)
 		return 0;
@@ -72,19 +70,16 @@ int user_set_file(struct remote *r, json_t *body, const char *member, const char
 		rc = pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
 	if (rc == 0)
 		user_set_text(body, member, pk_buf_str(&text));
-	pk_buf_release(&raw);
-	pk_buf_release(&text);
 	return rc;
 }
 
 int user_set_password(struct remote *r, json_t *body, const char *member, const char *file,
 		      const char *what, bool repeat)
 {
-	struct pk_buf password = PK_BUF_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
 	int rc = password_read(file, what, repeat, &password, &r->err);
 	json_t *text = rc == 0 ? json_stringn((const char *)password.data, password.len) : NULL;
 
-	pk_buf_release(&password);
 	if (rc == 0 && json_object_set_new(body, member, text) != 0)
 		return pk_err_set(&r->err, PK_EINVAL, "the password is not UTF-8 text");
 	return rc;
@@ -277,7 +272,7 @@ int cmd_user_add(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
 	json_auto_t *body = json_pack("{so}", "groups", user_words(&set->user_groups, 0));
-	struct pk_buf made = PK_BUF_INIT;
+	pk_buf_auto_t made = PK_BUF_INIT;
 
 	if (set->user_roles.count > 0)
 		json_object_set_new(body, "roles", user_words(&set->user_roles, 0));
@@ -289,7 +284,6 @@ int cmd_user_add(struct remote *r)
 		rc = user_ask(r, "PUT", "users", r->cli->args.items[0], body, NULL);
 	if (rc == 0)
 		say_added(r, body, made.len > 0 ? pk_buf_str(&made) : NULL);
-	pk_buf_release(&made);
 	return rc;
 }
 
@@ -338,11 +332,9 @@ static int read_new_login(struct remote *r, json_t *body, const char *name, bool
 	    user_set_password(r, body, "current_password", set->current_password,
 			      "Current password", false) != 0)
 		return r->err.code;
-	char *what = pk_asprintf("New password of %s", name);
-	int rc = user_set_password(r, body, "password", set->password_file, what, true);
+	pk_text_auto_t *what = pk_asprintf("New password of %s", name);
 
-	free(what);
-	return rc;
+	return user_set_password(r, body, "password", set->password_file, what, true);
 }
 
 int cmd_user_passwd(struct remote *r)

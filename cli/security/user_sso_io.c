@@ -94,7 +94,7 @@ static int read_settings(struct remote *r, json_t *body)
 static int say_saved(struct remote *r, const char *name)
 {
 	json_auto_t *provider = NULL;
-	struct pk_buf base = PK_BUF_INIT;
+	pk_buf_auto_t base = PK_BUF_INIT;
 
 	if (user_ask(r, "GET", PROVIDERS, name, NULL, &provider) != 0)
 		return r->err.code;
@@ -112,7 +112,6 @@ static int say_saved(struct remote *r, const char *name)
 	if (value_count(provider, "groups") == 0)
 		cli_note("no group is mapped, so only users that you add with --sso %s can log in",
 			 name);
-	pk_buf_release(&base);
 	return CLI_OK;
 }
 

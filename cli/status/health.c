@@ -313,13 +313,12 @@ static void blame_disk(struct health *h)
 	for (const struct server_health *s = h->servers; s < h->servers + h->count; s++) {
 		if (s->disk_problem[0] == '\0')
 			continue;
-		char *why = pk_asprintf("%s:%u %.*s; %s", s->host, s->port,
-					(int)strcspn(s->disk_problem, ":"), s->disk_problem,
-					h->verdict == HEALTH_OK ? "writes may wait for it"
-								: h->why);
+		pk_text_auto_t *why = pk_asprintf(
+			"%s:%u %.*s; %s", s->host, s->port, (int)strcspn(s->disk_problem, ":"),
+			s->disk_problem,
+			h->verdict == HEALTH_OK ? "writes may wait for it" : h->why);
 
 		snprintf(h->why, sizeof(h->why), "%s", why);
-		free(why);
 		if (h->verdict == HEALTH_OK)
 			h->verdict = HEALTH_DEGRADED;
 		return;
@@ -373,10 +372,10 @@ static void blame_conflict(struct health *h)
 {
 	if (!health_compare(h))
 		return;
-	char *why = pk_asprintf("its servers do not agree%s%s", h->verdict != HEALTH_OK ? "; " : "",
-				h->verdict != HEALTH_OK ? h->why : "");
+	pk_text_auto_t *why = pk_asprintf("its servers do not agree%s%s",
+					  h->verdict != HEALTH_OK ? "; " : "",
+					  h->verdict != HEALTH_OK ? h->why : "");
 	snprintf(h->why, sizeof(h->why), "%s", why);
-	free(why);
 	if (h->verdict == HEALTH_OK)
 		h->verdict = HEALTH_DEGRADED;
 }
@@ -435,7 +434,7 @@ int health_parse_servers(struct health *h, const char *text, struct pk_err *err)
 	h->named = true;
 	for (const char *at = text; rc == 0 && at < text + len;) {
 		size_t n = strcspn(at, ",/");
-		char *one = pk_strndup(at, n);
+		pk_text_auto_t *one = pk_strndup(at, n);
 
 		if (h->count == HEALTH_SERVERS_MAX)
 			rc = pk_err_set(err, PK_EINVAL, "more than %d servers", HEALTH_SERVERS_MAX);
@@ -443,7 +442,6 @@ int health_parse_servers(struct health *h, const char *text, struct pk_err *err)
 			rc = net_host_port_parse(one, USUAL_PORT_STORE, h->servers[h->count].host,
 						 HEALTH_HOST_BYTES, &h->servers[h->count].port,
 						 err);
-		free(one);
 		h->count++;
 		at += n;
 		at += *at == ',';

@@ -4,7 +4,6 @@
 
 #include "api/stamp.h"
 #include "base/mem.h"
-#include "base/ports.h"
 #include "cli/gateway_io.h"
 #include "cli/place_io.h"
 
@@ -43,15 +42,14 @@ static int find_apps(struct map_client *m)
 int map_get(struct map_client *m, const char *target, int64_t at_ms, json_t **answer)
 {
 	int rc = m->apps.count > 0 ? 0 : find_apps(m);
-	char *whole = pk_asprintf("%s%s%s", target, at_ms != 0 ? "&timestamp=" : "",
-				  at_ms != 0 ? stamp_time(at_ms).text : "");
+	pk_text_auto_t *whole = pk_asprintf("%s%s%s", target, at_ms != 0 ? "&timestamp=" : "",
+					    at_ms != 0 ? stamp_time(at_ms).text : "");
 
 	if (rc == 0)
 		rc = remote_ask_any(m->r, &m->apps, &(struct request){ .target = whole }, answer);
 	if (rc == 0 && !json_is_object(*answer))
 		rc = pk_err_set(&m->r->err, PK_EPROTO, "%s:%u is not the app of the map",
 				m->apps.current.host, m->apps.current.port);
-	free(whole);
 	return rc;
 }
 
@@ -110,13 +108,12 @@ int map_get_links(struct map_client *m, int64_t at_ms, json_t **map, json_t **li
 {
 	static const char *const views[] = { "services", "containers", "processes", "pods",
 					     "hosts" };
-	char *target = pk_asprintf("/api/map?view=%s&pseudo=show&system=all&stopped=both",
-				   views[m->r->cli->set.view]);
+	pk_text_auto_t *target = pk_asprintf("/api/map?view=%s&pseudo=show&system=all&stopped=both",
+					     views[m->r->cli->set.view]);
 	int rc = map_get(m, target, at_ms, map);
 
 	if (rc == 0)
 		*links = sorted_links(*map);
-	free(target);
 	return rc;
 }
 

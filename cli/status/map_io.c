@@ -21,11 +21,9 @@ static int get_incidents(struct map_client *m, int64_t at_ms, json_t **answer)
 	struct tm local = { 0 };
 
 	localtime_r(&then, &local);
-	char *target = pk_asprintf("/api/incidents?tz=%ld", local.tm_gmtoff / 60);
-	int rc = map_get(m, target, at_ms, answer);
+	pk_text_auto_t *target = pk_asprintf("/api/incidents?tz=%ld", local.tm_gmtoff / 60);
 
-	free(target);
-	return rc;
+	return map_get(m, target, at_ms, answer);
 }
 
 /* Names come from the cluster's users, so control characters must not reach the terminal. */
@@ -196,7 +194,7 @@ static bool has_node(const struct follower *f, const json_t *map)
 static void print_links(struct follower *f, const json_t *links, const char *time)
 {
 	struct table t = table_new("utc " LINK_HEADINGS);
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	DOC_EACH (link, links) {
 		table_cell(&t, "%.8s", strlen(time) > CLOCK_SKIPPED ? time + CLOCK_SKIPPED : "");
@@ -209,7 +207,6 @@ static void print_links(struct follower *f, const json_t *links, const char *tim
 		fputs(f->has_headings && rows != NULL ? rows + 1 : pk_buf_str(&text), stdout);
 		f->has_headings = true;
 	}
-	pk_buf_release(&text);
 }
 
 /* Returns the owned links of the name that are new, or whose figures have changed. */
@@ -220,14 +217,13 @@ static json_t *take_news(struct follower *f, const json_t *links)
 	DOC_EACH (link, links) {
 		if (!concerns(f, link.at, "from_label", "to_label"))
 			continue;
-		char *key = pk_asprintf("%s\n%s\n%d/%s", value_str(link.at, "from"),
-					value_str(link.at, "to"), (int)value_int(link.at, "port"),
-					value_str(link.at, "protocol"));
+		pk_text_auto_t *key = pk_asprintf(
+			"%s\n%s\n%d/%s", value_str(link.at, "from"), value_str(link.at, "to"),
+			(int)value_int(link.at, "port"), value_str(link.at, "protocol"));
 
 		if (!json_equal(json_object_get(f->shown, key), link.at))
 			json_array_append(news, link.at);
 		json_object_set(now, key, link.at);
-		free(key);
 	}
 	json_decref(f->shown);
 	f->shown = now;
@@ -243,13 +239,12 @@ static void print_round(struct follower *f, const json_t *map, const json_t *lin
 
 	DOC_EACH (incident, value_at(incidents, "incidents")) {
 		const char *detail = value_str(incident.at, "detail");
-		char *key = pk_asprintf("%s %s", value_str(incident.at, "id"), detail);
+		pk_text_auto_t *key = pk_asprintf("%s %s", value_str(incident.at, "id"), detail);
 
 		if (!cli->set.json && concerns(f, incident.at, "from.label", "to.label") &&
 		    json_object_get(f->told, key) == NULL)
 			print_incident(cli, incident.at);
 		value_set_add(told, key);
-		free(key);
 	}
 	json_decref(f->told);
 	f->told = told;

@@ -99,10 +99,11 @@ json_t *report_builds(const json_t *report)
 		/* A store that answered only some questions has told its version, but not its commit. */
 		if (*value_str(d.at, "version") == '\0' || value_is(d.at, "state", "silent"))
 			continue;
-		char *name = value_text(d.at, "commit") != NULL
-				     ? pk_asprintf("%s (commit %s)", value_str(d.at, "version"),
-						   value_str(d.at, "commit"))
-				     : pk_strdup(value_str(d.at, "version"));
+		pk_text_auto_t *name = value_text(d.at, "commit") != NULL
+					       ? pk_asprintf("%s (commit %s)",
+							     value_str(d.at, "version"),
+							     value_str(d.at, "commit"))
+					       : pk_strdup(value_str(d.at, "version"));
 
 		if (json_object_get(builds, name) == NULL)
 			json_object_set_new(builds, name,
@@ -113,7 +114,6 @@ json_t *report_builds(const json_t *report)
 		if (!value_lists(value_at(build, "nodes"), value_str(d.at, "node")))
 			json_array_append_new(value_at(build, "nodes"),
 					      json_string(value_str(d.at, "node")));
-		free(name);
 	}
 	return builds;
 }
@@ -127,7 +127,7 @@ static void print_builds(const json_t *report)
 	printf(json_object_size(builds) > 1 ? "\nAn upgrade is not finished:\n" : "\n");
 	json_object_foreach (builds, name, build) {
 		size_t count = (size_t)value_int(build, "daemons");
-		struct pk_buf nodes = PK_BUF_INIT;
+		pk_buf_auto_t nodes = PK_BUF_INIT;
 
 		DOC_EACH (node, value_at(build, "nodes"))
 			if (node.index <= NODES_SHOWN)
@@ -139,7 +139,6 @@ static void print_builds(const json_t *report)
 		else
 			cli_say("  %s: %zu daemon%s, on %s", name, count, plural(count),
 				pk_buf_str(&nodes));
-		pk_buf_release(&nodes);
 	}
 }
 

@@ -91,13 +91,13 @@ static void status_json(const struct health *h, const struct cluster *c, json_t 
 					    json_sprintf("%016" PRIx64, s->store_id));
 		json_array_append_new(list, o);
 	}
-	json_t *root = json_pack("{s:s, s:s, s:o, s:o}", "health", verdict_names[h->verdict],
-				 "summary", h->why, "leader",
-				 h->leader >= 0 && c != NULL
-					 ? json_integer(c->servers[h->leader].id)
-				 : h->leader >= 0 ? json_integer(h->leader)
-						  : json_null(),
-				 "servers", list);
+	json_auto_t *root = json_pack("{s:s, s:s, s:o, s:o}", "health", verdict_names[h->verdict],
+				      "summary", h->why, "leader",
+				      h->leader >= 0 && c != NULL
+					      ? json_integer(c->servers[h->leader].id)
+				      : h->leader >= 0 ? json_integer(h->leader)
+						       : json_null(),
+				      "servers", list);
 	PK_ASSERT(root != NULL);
 	if (h->conflict[0] != '\0')
 		json_object_set_new(root, "conflict", value_string(h->conflict));
@@ -111,7 +111,6 @@ static void status_json(const struct health *h, const struct cluster *c, json_t 
 		json_object_set(root, "troubles", value_at(troubles, "troubles"));
 	pk_ignore(json_dumpf(root, stdout, JSON_INDENT(2)), "main looks at stdout");
 	putchar('\n');
-	json_decref(root);
 }
 
 static void cell(int64_t v, int width)
@@ -257,7 +256,8 @@ static int show(const struct cli *cli, struct place *p, struct health *h, struct
 
 	struct remote r = remote_on(cli, l);
 	bool well = true;
-	json_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(&r, c, &well) : NULL;
+	json_auto_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(&r, c, &well)
+								: NULL;
 	json_auto_t *troubles = daemons != NULL ? troubles_of_local(&r, c, h, daemons) : NULL;
 
 	if (!well || value_flag(troubles, "degraded"))
@@ -271,7 +271,6 @@ static int show(const struct cli *cli, struct place *p, struct health *h, struct
 		daemons_status_print(daemons);
 		troubles_print(cli, troubles);
 	}
-	json_decref(daemons);
 	remote_release(&r);
 	return exits[h->verdict];
 }

@@ -166,7 +166,7 @@ json_t *troubles_of_local(struct remote *r, const struct cluster *c, const struc
 static void add_consequences(struct table *t, const json_t *trouble)
 {
 	int64_t count = value_int(trouble, "consequence_count");
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	if (count == 0)
 		return;
@@ -182,7 +182,6 @@ static void add_consequences(struct table *t, const json_t *trouble)
 	for (int column = 0; column < 3; column++)
 		table_text(t, " ");
 	table_cell(t, "This also affects %s.", pk_buf_str(&names));
-	pk_buf_release(&names);
 }
 
 static void print_known(const struct cli *cli, const json_t *list)

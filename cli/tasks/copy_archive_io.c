@@ -10,7 +10,6 @@
 
 #include "base/mem.h"
 #include "cli/cmd.h"
-#include "cli/files_io.h"
 #include "cli/tasks/state.h"
 
 #define BLOCK_BYTES 65536
@@ -44,10 +43,9 @@ static int rename_in(const struct transfer *t, struct archive_entry *entry, cons
 		return pk_err_set(t->err, PK_EPROTO,
 				  "the archive names %.200s, which is outside %s",
 				  name != NULL ? name : "nothing", t->from);
-	char *renamed = pk_asprintf("%s%s", t->to, name + strlen(t->from));
+	pk_text_auto_t *renamed = pk_asprintf("%s%s", t->to, name + strlen(t->from));
 
 	set(entry, renamed);
-	free(renamed);
 	return 0;
 }
 
@@ -119,7 +117,7 @@ static int pack(const char *path, const char *name, int fd, struct pk_err *err)
 /* Changes the working directory. PK_ENOENT: the archive is empty. */
 static int unpack(const char *path, const char *name, int fd, struct pk_err *err)
 {
-	char *for_parent = pk_strdup(path), *for_base = pk_strdup(path);
+	pk_text_auto_t *for_parent = pk_strdup(path), *for_base = pk_strdup(path);
 	const char *parent = dirname(for_parent);
 	uint8_t padding[512];
 	int rc = chdir(parent) == 0 ? 0
@@ -140,8 +138,6 @@ static int unpack(const char *path, const char *name, int fd, struct pk_err *err
 	}
 	while ((rc == 0 || rc == PK_ENOENT) && read(fd, padding, sizeof(padding)) > 0)
 		continue;
-	free(for_parent);
-	free(for_base);
 	return rc;
 }
 

@@ -108,7 +108,7 @@ int cmd_cp(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "write one side as APP:PATH and the other as a local path; begin "
 				  "a local path that has a colon with ./");
-	char *word = pk_strndup(remote, (size_t)(colon - remote));
+	pk_text_auto_t *word = pk_strndup(remote, (size_t)(colon - remote));
 	const char *path = colon[1] != '\0' ? colon + 1 : ".";
 	int rc = task_find_running(r, word, &c.task);
 
@@ -121,6 +121,5 @@ int cmd_cp(struct remote *r)
 	free(c.local);
 	free(c.directory);
 	free(c.name);
-	free(word);
 	return rc;
 }

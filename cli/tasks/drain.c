@@ -60,7 +60,7 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 		    value_is(task.at, "state", "TASK_KILLING") ||
 		    json_object_get(moving, value_str(task.at, "framework_id")) == NULL)
 			continue;
-		char *instance = pk_strndup(id, (size_t)(strchrnul(mark + 1, '.') - id));
+		pk_text_auto_t *instance = pk_strndup(id, (size_t)(strchrnul(mark + 1, '.') - id));
 		char *name = pk_asprintf("/%.*s", (int)(mark - id), id);
 		for (char *at = name; (at = strchr(at, '_')) != NULL;)
 			*at = '/';
@@ -72,7 +72,6 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 				count(service, "here");
 		}
 		free(name);
-		free(instance);
 	}
 	return counts;
 }

@@ -7,7 +7,6 @@
 #include "cli/tasks/task_io.h"
 #include "framework/placement/availability.h"
 #include "mesosproto/extensions/drain.h"
-#include "net/http/relay.h"
 
 #define POLL_MS     500
 #define ELECTION_MS 20000 /* longer than the session of a dead leader */
@@ -104,7 +103,7 @@ void drain_watch_note_held(const struct drain_watch *w)
 static int check_apps(struct drain_watch *w, json_t *progress)
 {
 	struct remote *r = w->r;
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int rc = 0;
 
 	if (w->baseline != NULL && read_services(w) != 0)
@@ -117,14 +116,13 @@ static int check_apps(struct drain_watch *w, json_t *progress)
 	if (verdict != AVAILABILITY_WHOLE)
 		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE,
 				"%s", pk_buf_str(&text));
-	pk_buf_release(&text);
 	return rc;
 }
 
 static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
 {
 	struct remote *r = w->r;
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	json_auto_t *tasks = NULL;
 	int rc = task_list(r, &tasks);
 
@@ -132,7 +130,6 @@ static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
 	if (names.len > 0)
 		rc = pk_err_set(&r->err, net_now_ms(r->loop) < deadline_ms ? PK_EAGAIN : PK_ESTATE,
 				"these jobs still run: %s", pk_buf_str(&names));
-	pk_buf_release(&names);
 	return rc;
 }
 
@@ -172,7 +169,7 @@ int drain_watch_await(struct drain_watch *w)
 
 void drain_watch_note_losses(struct drain_watch *w)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	if (w->baseline == NULL)
 		return;
@@ -180,5 +177,4 @@ void drain_watch_note_losses(struct drain_watch *w)
 		cli_note("%s", w->r->err.text);
 	else if (availability_losses(w->baseline, w->services, false, &text) > 0)
 		cli_note("%s", pk_buf_str(&text));
-	pk_buf_release(&text);
 }

@@ -60,7 +60,7 @@ static int await_end(struct remote *r, json_t **task)
 int cmd_kill(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
-	json_t *victims = json_array();
+	json_auto_t *victims = json_array();
 	int rc = find_victims(r, victims);
 
 	for (size_t i = 0; rc == 0 && i < json_array_size(victims); i++)
@@ -79,7 +79,6 @@ int cmd_kill(struct remote *r)
 		doc_print(victims);
 	if (rc == 0)
 		task_release_detached(r, false);
-	json_decref(victims);
 	return rc;
 }
 
@@ -170,20 +169,19 @@ static json_t *count_instances(struct remote *r, const json_t *agent)
 
 static void announce_moves(struct remote *r, json_t *counts)
 {
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	drain_name_present(counts, &names);
 	if (names.len > 0)
 		cli_note(
 			"moving %s; a task whose replacement cannot start ends after %g s (--wait)",
 			pk_buf_str(&names), (double)r->cli->set.drain_wait_ms / 1000);
-	pk_buf_release(&names);
 }
 
 static void report_unreplaced(struct remote *r, const json_t *agent, json_t *before)
 {
 	int64_t until_ms = net_now_ms(r->loop) + RELAUNCH_MS;
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 
 	drain_name_present(before, &names);
 	while (names.len > 0 && net_now_ms(r->loop) < until_ms) {
@@ -194,7 +192,6 @@ static void report_unreplaced(struct remote *r, const json_t *agent, json_t *bef
 	}
 	if (names.len > 0)
 		cli_note(DRAIN_UNREPLACED " %s; paddock app show says why", pk_buf_str(&names));
-	pk_buf_release(&names);
 }
 
 /* Keeps `names` the list of services that are still on the agent. */
@@ -212,7 +209,7 @@ static void refresh_names(struct remote *r, const json_t *agent, struct pk_buf *
 /* Names the disconnected frameworks that hold the drain up. Says so only once. */
 static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_ms)
 {
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	json_auto_t *frameworks = NULL;
 
 	if (net_now_ms(r->loop) < *due_ms)
@@ -227,7 +224,6 @@ static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_
 			"/teardown",
 			pk_buf_str(&names));
 	*due_ms = names.len > 0 ? INT64_MAX : net_now_ms(r->loop) + COUNT_MS;
-	pk_buf_release(&names);
 }
 
 /* Waits until the agent is drained. *state becomes one of agent_state, or "gone". */
@@ -237,12 +233,11 @@ static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *n
 	int64_t count_due_ms = 0, absent_due_ms = net_now_ms(r->loop) + COUNT_MS;
 
 	for (;;) {
-		json_t *now = NULL;
+		json_auto_t *now = NULL;
 		int rc = agent_by_id(r, value_str(agent, "id"), &now);
 		bool empty = value_real(now, "used_resources.mem") == 0;
 
 		*state = now != NULL ? agent_state(now) : "gone";
-		json_decref(now);
 		if (rc == PK_ENOENT && r->cli->set.gone)
 			return is_unreachable_now(r, agent) ? refuse_unreachable(r, agent) : 0;
 		if (rc != 0)
@@ -292,7 +287,7 @@ static int call_off(struct remote *r, const json_t *agent)
 {
 	bool was_active = !value_flag(agent, "deactivated");
 	const struct pk_err cause = r->err;
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	const char *state;
 	int rc = was_active ? remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL)
 			    : 0;
@@ -301,7 +296,6 @@ static int call_off(struct remote *r, const json_t *agent)
 	if (rc != 0 && r->status == 400 && await_drained(r, agent, &names, &state) == 0)
 		rc = remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL);
 	cli_progress_end();
-	pk_buf_release(&names);
 	return pk_err_set(&r->err, cause.code,
 			  "%s %s: %.340s. --unreplaced=stop drains all the same", agent_name(agent),
 			  was_active && rc == 0 ? "is not drained, and takes tasks again"
@@ -328,7 +322,7 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 {
 	const struct cli_settings *set = &r->cli->set;
 	const char *state = "";
-	struct pk_buf names = PK_BUF_INIT;
+	pk_buf_auto_t names = PK_BUF_INIT;
 	bool is_unreachable = value_flag(agent, "unreachable");
 	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? count_instances(r, agent)
 									 : NULL;
@@ -339,7 +333,6 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 		rc = await_drained(r, agent, &names, &state);
 	}
 	cli_progress_end();
-	pk_buf_release(&names);
 	if (rc == 0 && !set->no_wait) {
 		report_unreplaced(r, agent, before);
 		drain_watch_note_losses(watch);
@@ -364,9 +357,9 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 int cmd_drain(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
-	struct pk_buf down = PK_BUF_INIT;
+	pk_buf_auto_t down = PK_BUF_INIT;
 	struct drain_watch watch = { 0 };
-	json_t *agent = NULL;
+	json_auto_t *agent = NULL;
 
 	if (set->undo && (set->gone || set->grace_ms > 0))
 		return pk_err_set(&r->err, PK_EINVAL, "--undo goes without --gone and --grace");
@@ -397,7 +390,5 @@ int cmd_drain(struct remote *r)
 	if (rc == 0 && !set->drain_dry_run)
 		rc = drain(r, agent, &watch, pk_buf_str(&down));
 	drain_watch_release(&watch);
-	pk_buf_release(&down);
-	json_decref(agent);
 	return rc;
 }

@@ -73,35 +73,31 @@ static json_t *window_size(void)
 /* Takes fields. */
 static void add_input_record(struct pk_buf *out, json_t *fields)
 {
-	json_t *call = remote_v1_call("ATTACH_CONTAINER_INPUT", fields);
-	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *call = remote_v1_call("ATTACH_CONTAINER_INPUT", fields);
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	value_format(call, &text);
 	recordio_add(out, pk_buf_bytes(&text));
-	pk_buf_release(&text);
-	json_decref(call);
 }
 
 /* Takes io. Returns whether more may be sent now. */
 static bool send_io(struct session *s, json_t *io)
 {
-	struct pk_buf record = PK_BUF_INIT;
+	pk_buf_auto_t record = PK_BUF_INIT;
 
 	add_input_record(&record, json_pack("{s:s, s:o}", "type", "PROCESS_IO", "process_io", io));
-	bool more = s->input != NULL && net_http_call_write(s->input, pk_buf_bytes(&record));
-	pk_buf_release(&record);
-	return more;
+
+	return s->input != NULL && net_http_call_write(s->input, pk_buf_bytes(&record));
 }
 
 static bool send_data(struct session *s, struct pk_bytes data)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	pk_base64_encode(data, &text);
-	bool more = send_io(s, remote_v1_call("DATA", json_pack("{s:s, s:s}", "type", "STDIN",
-								"data", pk_buf_str(&text))));
-	pk_buf_release(&text);
-	return more;
+
+	return send_io(s, remote_v1_call("DATA", json_pack("{s:s, s:s}", "type", "STDIN", "data",
+							   pk_buf_str(&text))));
 }
 
 static void end_input(struct session *s)
@@ -172,7 +168,7 @@ static void open_input(struct session *s)
 	const struct net_http_field fields[] = { { "Content-Type", RECORDIO },
 						 { "Message-Content-Type", JSON },
 						 { "Accept", JSON } };
-	struct pk_buf first = PK_BUF_INIT;
+	pk_buf_auto_t first = PK_BUF_INIT;
 
 	add_input_record(&first, json_pack("{s:s, s:O}", "type", "CONTAINER_ID", "container_id",
 					   s->container_id));
@@ -185,7 +181,6 @@ static void open_input(struct session *s)
 				    .more = true,
 				    .timeout_ms = FOREVER_MS };
 	s->input = api_client_call(&s->client, ask, NULL, &ops, s);
-	pk_buf_release(&first);
 	if (s->opts->input >= 0)
 		read_input(s);
 	else
@@ -224,13 +219,12 @@ static bool write_all(int fd, struct pk_bytes data)
 static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 {
 	struct session *s = owner;
-	json_t *io = value_parse(record, err);
+	json_auto_t *io = value_parse(record, err);
 	bool errors = value_is(io, "data.type", "STDERR");
 	struct pk_buf *data = &s->gathered[errors];
 	int rc = io != NULL ? pk_base64_decode(pk_bytes_str(value_str(io, "data.data")), data, err)
 			    : PK_EPROTO;
 
-	json_decref(io);
 	if (rc != 0 || s->r->cli->set.json || data->len == 0)
 		return rc;
 	if (!write_all(errors ? STDERR_FILENO : s->opts->output, pk_buf_bytes(data)))
@@ -296,8 +290,8 @@ static void open_output(struct session *s)
 	const struct net_http_field fields[] = { { "Content-Type", JSON },
 						 { "Accept", RECORDIO },
 						 { "Message-Accept", JSON } };
-	json_t *call = launch_call(s);
-	struct pk_buf body = PK_BUF_INIT;
+	json_auto_t *call = launch_call(s);
+	pk_buf_auto_t body = PK_BUF_INIT;
 
 	value_format(call, &body);
 	struct net_http_ask ask = { .method = "POST",
@@ -306,8 +300,6 @@ static void open_output(struct session *s)
 				    .field_count = PK_COUNT(fields),
 				    .body = pk_buf_bytes(&body) };
 	api_client_call(&s->client, ask, NULL, &ops, s);
-	pk_buf_release(&body);
-	json_decref(call);
 }
 
 /* ---- the session ---- */
@@ -350,7 +342,7 @@ static int converse(struct session *s, const struct pk_err *stop)
 /* Returns the command's exit status as a shell gives it, or a negative code. */
 static int collect(struct session *s, const struct peer *agent)
 {
-	json_t *fields = json_pack("{s:O}", "container_id", s->container_id), *answer = NULL;
+	json_auto_t *fields = json_pack("{s:O}", "container_id", s->container_id), *answer = NULL;
 	int rc = remote_agent_call(s->r, agent, "WAIT_NESTED_CONTAINER", json_incref(fields),
 				   &answer);
 	const json_t *known = value_at(answer, "wait_nested_container.exit_status");
@@ -365,8 +357,6 @@ static int collect(struct session *s, const struct peer *agent)
 			  "else its files go with the task's");
 		rc = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	}
-	json_decref(answer);
-	json_decref(fields);
 	return rc;
 }
 

@@ -62,11 +62,10 @@ static int add_environment(json_t *task, const char *text, struct pk_err *err)
 
 static void each_word(const char *list, void (*add)(json_t *to, const char *word), json_t *to)
 {
-	struct pk_strs words = pk_strs_split(list, ",");
+	pk_strs_auto_t words = pk_strs_split(list, ",");
 
 	for (size_t i = 0; i < words.count; i++)
 		add(to, words.items[i]);
-	pk_strs_release(&words);
 }
 
 static void add_network(json_t *container, const char *name)
@@ -87,7 +86,8 @@ static int add_container(json_t *task, const struct cli_settings *set, struct pk
 		{ "effective_capabilities", set->effective, "effective_capabilities", true },
 		{ "bounding_capabilities", set->bounding, "bounding_capabilities", true },
 	};
-	json_t *container = launch_container(set->docker_image, set->docker != 0, set->force_pull);
+	json_auto_t *container = launch_container(set->docker_image, set->docker != 0,
+						  set->force_pull);
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(parts); i++) {
@@ -104,7 +104,6 @@ static int add_container(json_t *task, const struct cli_settings *set, struct pk
 		json_object_set_new(container, "tty_info", json_object());
 	if (json_object_size(container) > 1)
 		json_object_set(task, "container", container);
-	json_decref(container);
 	return rc == 0 ? 0 : PK_EINVAL;
 }
 
@@ -126,11 +125,10 @@ static json_t *tasks_of(const struct cli_settings *set, struct pk_err *err)
 	if (set->task_group == NULL)
 		return json_pack("[o]", set->task != NULL ? read_json("task", set->task, err)
 							  : task_from_flags(set, err));
-	json_t *group = read_json("task_group", set->task_group, err);
+	json_auto_t *group = read_json("task_group", set->task_group, err);
 	json_t *tasks = group != NULL ? json_array() : NULL;
 
 	json_array_extend(tasks, value_at(group, "tasks"));
-	json_decref(group);
 	return tasks;
 }
 
@@ -175,7 +173,7 @@ static int add_capabilities(json_t *framework, const struct cli_settings *set, s
 
 static void print_submitted(const struct launch_spec *spec, const char *agent_id)
 {
-	struct pk_buf ids = PK_BUF_INIT;
+	pk_buf_auto_t ids = PK_BUF_INIT;
 
 	DOC_EACH (task, spec->tasks)
 		pk_buf_printf(&ids, "%s%s", task.index > 0 ? ", " : "",
@@ -183,7 +181,6 @@ static void print_submitted(const struct launch_spec *spec, const char *agent_id
 	cli_say(spec->group ? "Submitted task group with tasks [ %s ] to agent '%s'"
 			    : "Submitted task '%s' to agent '%s'",
 		pk_buf_str(&ids), agent_id);
-	pk_buf_release(&ids);
 }
 
 static void print_update(const json_t *status)

@@ -44,7 +44,7 @@ static int print_line(const char *text)
 /* Prints {"type": type, member: {"message": message}}, with "line" in the member unless it is 0. */
 static int print_notice(const char *type, const char *member, const char *message, uint64_t line)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct pk_json j = { .out = &text };
 
 	pk_json_object(&j, NULL);
@@ -55,9 +55,8 @@ static int print_notice(const char *type, const char *member, const char *messag
 		pk_json_uint(&j, "line", line);
 	pk_json_end(&j);
 	pk_json_end(&j);
-	int rc = print_line(pk_buf_str(&text));
-	pk_buf_release(&text);
-	return rc;
+
+	return print_line(pk_buf_str(&text));
 }
 
 static void announce(int fd)
@@ -150,7 +149,7 @@ static int send_line(struct filter *f, struct pk_bytes call, struct paddock_erro
 static void end_line(struct filter *f)
 {
 	struct pk_bytes call = pk_text_trim(pk_buf_bytes(&f->line));
-	struct pk_buf message = PK_BUF_INIT;
+	pk_buf_auto_t message = PK_BUF_INIT;
 	struct paddock_error error;
 
 	f->line_count++;
@@ -163,7 +162,6 @@ static void end_line(struct filter *f)
 		pk_ignore(print_notice("ERROR", "error", pk_buf_str(&message), f->line_count),
 			  "the printer meets the same failure");
 	}
-	pk_buf_release(&message);
 	pk_buf_release(&f->line);
 	f->line_too_long = false;
 }
@@ -210,12 +208,11 @@ static int subscribe_by_options(struct filter *f, const struct cli_settings *set
 	json_auto_t *call = json_pack("{ss s{s{so so*}}}", "type", "SUBSCRIBE", "subscribe",
 				      "framework_info", "name", value_string(set->framework_name),
 				      "role", value_string(set->framework_role));
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct paddock_error error;
 
 	value_format(call, &text);
 	int rc = subscribe(f, pk_buf_bytes(&text), &error);
-	pk_buf_release(&text);
 	return rc == 0 ? 0 : pk_err_set(err, PK_EINVAL, "%s", error.text);
 }
 
@@ -241,7 +238,7 @@ static struct paddock_driver *open_driver(struct remote *r)
 {
 	struct scheduler_driver_config connection;
 	struct paddock_driver *driver = NULL;
-	struct pk_buf masters = PK_BUF_INIT;
+	pk_buf_auto_t masters = PK_BUF_INIT;
 
 	if (launch_find_master(r, &connection, &masters) == 0) {
 		connection.tls = net_tls_ref(connection.tls);
@@ -249,7 +246,6 @@ static struct paddock_driver *open_driver(struct remote *r)
 			&connection,
 			r->cli->set.explicit_acks ? PADDOCK_EXPLICIT_ACKNOWLEDGEMENTS : 0, &r->err);
 	}
-	pk_buf_release(&masters);
 	return driver;
 }
 

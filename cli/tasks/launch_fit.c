@@ -22,8 +22,8 @@ static json_t *placed_on(const json_t *task, const char *agent_id)
 
 static int check_task(const json_t *task, struct pk_err *err)
 {
-	json_t *whole = placed_on(task, "");
-	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *whole = placed_on(task, "");
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct pk_arena a = { 0 };
 
 	value_format(whole, &text);
@@ -38,8 +38,6 @@ static int check_task(const json_t *task, struct pk_err *err)
 					"%s: only scalars and ports can be asked for", r->name);
 	}
 	pk_arena_release(&a);
-	pk_buf_release(&text);
-	json_decref(whole);
 	return rc;
 }
 
@@ -130,13 +128,12 @@ static Mesos__TaskInfo *fit_task(struct fitting *f, const json_t *task, int port
 
 static Mesos__ExecutorInfo *fit_executor(struct fitting *f)
 {
-	json_t *scalars = executor_scalars();
+	json_auto_t *scalars = executor_scalars();
 	json_t *json = json_pack("{s:s, s:{s:s}, s:o}", "type", "DEFAULT", "executor_id", "value",
 				 "default-executor", "resources", launch_resources(scalars));
 	Mesos__ExecutorInfo *e = value_to_message(&mesos__executor_info__descriptor, json,
 						  f->arena);
 
-	json_decref(scalars);
 	e->framework_id = f->offer->framework_id;
 	return take_all(f, (struct pool_share){ 0 }, &e->resources, &e->n_resources) ? e : NULL;
 }

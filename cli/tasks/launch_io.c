@@ -229,8 +229,8 @@ static void explain_evictions(struct launch *l, struct pk_strs *lines)
 /* Returns false when no agent is large enough. */
 static bool explain(struct launch *l)
 {
-	json_t *wanted = launch_wanted(&l->spec), *agents = NULL, *roles = NULL;
-	struct pk_strs lines = PK_STRS_INIT;
+	json_auto_t *wanted = launch_wanted(&l->spec), *agents = NULL, *roles = NULL;
+	pk_strs_auto_t lines = PK_STRS_INIT;
 	bool possible = true;
 
 	if (agent_list(l->r, &agents) == 0 &&
@@ -242,10 +242,6 @@ static bool explain(struct launch *l)
 		if (l->agent_id == NULL)
 			say_once(l, &lines);
 	}
-	pk_strs_release(&lines);
-	json_decref(wanted);
-	json_decref(agents);
-	json_decref(roles);
 	return possible;
 }
 
@@ -295,11 +291,10 @@ int launch_next(struct launch *l, json_t **status)
 /* An empty call tells whether a leader is there and takes our login: the driver only retries. */
 static int probe_master(struct remote *r)
 {
-	json_t *empty = json_object();
+	json_auto_t *empty = json_object();
 	int rc = remote_master(r, &(struct request){ .target = "/api/v1/scheduler", .json = empty },
 			       NULL);
 
-	json_decref(empty);
 	return r->status == 400 ? 0 : rc;
 }
 
@@ -329,7 +324,7 @@ static int start_driver(struct launch *l)
 {
 	struct scheduler_driver_owner owner = { l, on_info, on_event, on_disconnected };
 	struct scheduler_driver_config config;
-	struct pk_buf masters = PK_BUF_INIT;
+	pk_buf_auto_t masters = PK_BUF_INIT;
 	struct remote *r = l->r;
 	int rc = launch_find_master(r, &config, &masters);
 
@@ -339,7 +334,6 @@ static int start_driver(struct launch *l)
 		l->driver = scheduler_driver_new(r->loop, &config, &owner, &r->err);
 		rc = l->driver != NULL ? 0 : r->err.code;
 	}
-	pk_buf_release(&masters);
 	return rc;
 }
 

@@ -17,7 +17,7 @@ struct names {
 
 static int names_load(struct remote *r, struct names *n)
 {
-	json_t *agents = NULL, *answer = NULL;
+	json_auto_t *agents = NULL, *answer = NULL;
 	int rc = agent_list(r, &agents);
 
 	if (rc == 0)
@@ -28,8 +28,6 @@ static int names_load(struct remote *r, struct names *n)
 	json_object_update_new(n->frameworks,
 			       doc_index(value_at(answer, "get_frameworks.completed_frameworks"),
 					 "framework_info.id.value"));
-	json_decref(agents);
-	json_decref(answer);
 	return rc;
 }
 
@@ -145,20 +143,18 @@ static void add_numbered_task(struct table *t, const json_t *task, const struct 
 /* The master knows a task only once it has a place; those that wait are in their scheduler. */
 static void print_waiting(struct remote *r)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 
 	r->timeout_ms = QUEUE_MS;
 	pk_ignore(remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &answer),
 		  "a cluster need not have a scheduler");
 	DOC_EACH (entry, value_at(answer, "queue")) {
-		struct pk_buf why = PK_BUF_INIT;
+		pk_buf_auto_t why = PK_BUF_INIT;
 
 		app_explain_wait(entry.at, &why);
 		if (why.len > 0)
 			cli_note("%s", pk_buf_str(&why));
-		pk_buf_release(&why);
 	}
-	json_decref(answer);
 }
 
 #define TASK_HEADINGS "id name state age framework agent cpus mem disk"
@@ -231,14 +227,13 @@ int cmd_agents(struct remote *r)
 
 static int load_frameworks(struct remote *r, json_t **list)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = remote_master(r, &(struct request){ .target = "/frameworks" }, &answer);
 
 	*list = json_array();
 	json_array_extend(*list, value_at(answer, "frameworks"));
 	if (r->cli->set.all)
 		json_array_extend(*list, value_at(answer, "completed_frameworks"));
-	json_decref(answer);
 	return rc;
 }
 
@@ -281,13 +276,12 @@ int cmd_frameworks(struct remote *r)
 
 static int load_offers(struct remote *r, json_t **list)
 {
-	json_t *frameworks = NULL;
+	json_auto_t *frameworks = NULL;
 	int rc = load_frameworks(r, &frameworks);
 
 	*list = json_array();
 	DOC_EACH (framework, frameworks)
 		json_array_extend(*list, value_at(framework.at, "offers"));
-	json_decref(frameworks);
 	return rc;
 }
 

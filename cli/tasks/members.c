@@ -37,7 +37,7 @@ static bool read_path(const char *path, struct member *out)
 /* Reads the first `len` bytes of a DNS name, in which "_" stands for a dot of the id. */
 static bool read_name(const char *name, size_t len, struct member *out)
 {
-	struct pk_buf path = PK_BUF_INIT;
+	pk_buf_auto_t path = PK_BUF_INIT;
 
 	for (const char *end = name + len; end > name;) {
 		const char *dot = memrchr(name, '.', (size_t)(end - name));
@@ -47,10 +47,8 @@ static bool read_name(const char *name, size_t len, struct member *out)
 			pk_buf_add_u8(&path, *c == '_' ? '.' : (uint8_t)*c);
 		end = dot != NULL ? dot : name;
 	}
-	bool is_member = name[0] != '.' && read_path(pk_buf_str(&path), out);
 
-	pk_buf_release(&path);
-	return is_member;
+	return name[0] != '.' && read_path(pk_buf_str(&path), out);
 }
 
 bool member_parse(const char *word, struct member *out)
@@ -65,11 +63,9 @@ bool member_parse(const char *word, struct member *out)
 	if (strchr(word, '/') == NULL &&
 	    read_name(word, out->is_full_name ? (size_t)(domain - word) : strlen(word), out))
 		return true;
-	char *path = pk_asprintf("/%s", word + strspn(word, "/"));
-	bool is_member = !out->is_full_name && read_path(path, out);
+	pk_text_auto_t *path = pk_asprintf("/%s", word + strspn(word, "/"));
 
-	free(path);
-	return is_member;
+	return !out->is_full_name && read_path(path, out);
 }
 
 /* ---- numbers ---- */

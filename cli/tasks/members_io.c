@@ -25,7 +25,7 @@ static bool has_tasks_of(const json_t *tasks, const char *app)
 static void ask_scheduler(struct remote *r, struct lookup *l)
 {
 	const struct member *m = &l->member;
-	char *path = pk_asprintf("%s-%d", m->app.text, m->number);
+	pk_text_auto_t *path = pk_asprintf("%s-%d", m->app.text, m->number);
 	struct pk_err before = r->err;
 	json_auto_t *answer = NULL;
 	int rc = app_get(r, m->app.text, "?embed=app.tasks", &answer);
@@ -37,7 +37,6 @@ static void ask_scheduler(struct remote *r, struct lookup *l)
 	else
 		l->silence = r->err;
 	r->err = before;
-	free(path);
 }
 
 /* Returns whether the word has the form of a member's name, for an app of which something is known. */
@@ -54,19 +53,18 @@ static bool look_up(struct remote *r, json_t *tasks, const char *word, struct lo
 static void add_wait(struct remote *r, const char *app, struct pk_buf *out)
 {
 	json_auto_t *queue = NULL;
-	struct pk_buf why = PK_BUF_INIT;
+	pk_buf_auto_t why = PK_BUF_INIT;
 
 	pk_ignore(remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &queue),
 		  "the message is then shorter");
 	app_explain_wait(doc_find(value_at(queue, "queue"), "app.id", app), &why);
 	if (why.len > 0)
 		pk_buf_printf(out, ". %s", pk_buf_str(&why));
-	pk_buf_release(&why);
 }
 
 static void explain(struct remote *r, const struct lookup *l, const char *word, const json_t *last)
 {
-	struct pk_buf why = PK_BUF_INIT;
+	pk_buf_auto_t why = PK_BUF_INIT;
 
 	if (l->silence.code != 0) {
 		pk_err_set(&r->err, l->silence.code,
@@ -78,7 +76,6 @@ static void explain(struct remote *r, const struct lookup *l, const char *word, 
 	if (member_explain(&l->member, l->app, last, &why))
 		add_wait(r, l->member.app.text, &why);
 	pk_err_set(&r->err, PK_ESTATE, "%s has no task: %s", word, pk_buf_str(&why));
-	pk_buf_release(&why);
 }
 
 static json_t *choose(struct remote *r, const json_t *tasks, const struct lookup *l,

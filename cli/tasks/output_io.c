@@ -44,7 +44,7 @@ static int read_piece(const struct output *o, struct remote *r, size_t stream, b
 				    rotated ? ".1" : "");
 	json_t *fields = json_pack("{s:o, s:I, s:i}", "path", path, "offset", (json_int_t)offset,
 				   "length", READ_BYTES);
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 	int rc = remote_agent_call(r, &o->agent, "READ_FILE", fields, &answer);
 
 	pk_buf_clear(&out->data);
@@ -52,7 +52,6 @@ static int read_piece(const struct output *o, struct remote *r, size_t stream, b
 	if (rc == 0)
 		rc = pk_base64_decode(pk_bytes_str(value_str(answer, "read_file.data")), &out->data,
 				      &r->err);
-	json_decref(answer);
 	if (rc == PK_ENOENT)
 		return pk_err_set(
 			&r->err, rc,
@@ -103,7 +102,7 @@ static void put(size_t stream, struct pk_bytes bytes)
 static void end_line(struct output *o, const struct remote *r, size_t stream)
 {
 	struct pk_bytes line = pk_buf_bytes(&o->open_line[stream]);
-	struct pk_buf out = PK_BUF_INIT;
+	pk_buf_auto_t out = PK_BUF_INIT;
 	struct pk_json j = { .out = &out };
 
 	if (r->cli->set.json) {
@@ -118,7 +117,6 @@ static void end_line(struct output *o, const struct remote *r, size_t stream)
 	}
 	pk_buf_add_u8(&out, '\n');
 	put(r->cli->set.json ? OUTPUT_STDOUT : stream, pk_buf_bytes(&out));
-	pk_buf_release(&out);
 	pk_buf_clear(&o->open_line[stream]);
 }
 
@@ -256,7 +254,7 @@ static int viewer_add(struct viewer *v, json_t *task, bool labelled, int lines)
 
 static int viewer_find(struct viewer *v, int lines)
 {
-	json_t *tasks = json_array();
+	json_auto_t *tasks = json_array();
 	int rc = v->find(v->r, v->seen, tasks);
 
 	DOC_EACH (task, tasks) {
@@ -266,7 +264,6 @@ static int viewer_find(struct viewer *v, int lines)
 		if (rc == PK_ENOENT && v->changing)
 			rc = 0; /* one lost agent does not hide the other instances */
 	}
-	json_decref(tasks);
 	return rc;
 }
 

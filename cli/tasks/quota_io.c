@@ -8,7 +8,7 @@
 /* The quota objects of /roles: of one role, or (NULL) of all that have a quota. */
 static int load_quotas(struct remote *r, const char *role, json_t **quotas)
 {
-	json_t *roles = NULL;
+	json_auto_t *roles = NULL;
 	int rc = remote_master_list(r, "/roles", "roles", &roles);
 
 	*quotas = json_array();
@@ -19,7 +19,6 @@ static int load_quotas(struct remote *r, const char *role, json_t **quotas)
 		if (has_quota && (role == NULL || value_is(each.at, "name", role)))
 			json_array_append(*quotas, value_at(each.at, "quota"));
 	}
-	json_decref(roles);
 	return rc;
 }
 
@@ -37,7 +36,7 @@ static json_t *as_values(json_t *scalars)
 static int update(struct remote *r, const char *role)
 {
 	const struct cli *c = r->cli;
-	json_t *limits = json_object(), *guarantees = json_object(), *old = NULL;
+	json_auto_t *limits = json_object(), *guarantees = json_object(), *old = NULL;
 	int rc = c->set.unset ? 0 : load_quotas(r, role, &old);
 
 	json_object_update(limits, value_at(doc_last(old), "limit"));
@@ -55,9 +54,6 @@ static int update(struct remote *r, const char *role)
 						  "quota_configs", config),
 					NULL);
 	}
-	json_decref(limits);
-	json_decref(guarantees);
-	json_decref(old);
 	return rc;
 }
 
@@ -83,7 +79,7 @@ int cmd_quota(struct remote *r)
 	const struct cli *c = r->cli;
 	const char *role = c->args.count > 0 ? c->args.items[0] : NULL;
 	bool changes = c->args.count > 1 || c->set.guarantee != NULL || c->set.unset;
-	json_t *quotas = NULL;
+	json_auto_t *quotas = NULL;
 
 	if (role != NULL ? strchr(role, '=') != NULL : changes)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -95,6 +91,5 @@ int cmd_quota(struct remote *r)
 		doc_print(quotas);
 	else if (rc == 0)
 		print_quotas(quotas);
-	json_decref(quotas);
 	return rc;
 }

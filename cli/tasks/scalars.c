@@ -54,12 +54,11 @@ static int parse_one(json_t *into, char *pair, struct pk_err *err)
 
 int scalars_parse(json_t *into, const char *text, struct pk_err *err)
 {
-	struct pk_strs pairs = pk_strs_split(text, ",;");
+	pk_strs_auto_t pairs = pk_strs_split(text, ",;");
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < pairs.count; i++)
 		rc = parse_one(into, pairs.items[i], err);
-	pk_strs_release(&pairs);
 	return rc;
 }
 

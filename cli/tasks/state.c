@@ -258,14 +258,12 @@ const char *agent_state(const json_t *agent)
 static bool agent_is(const json_t *agent, const char *word)
 {
 	const char *dash = strrchr(value_str(agent, "id"), '-');
-	char *address = pk_asprintf("%s:%.0f", value_str(agent, "hostname"),
-				    value_real(agent, "port"));
-	bool is = value_is(agent, "id", word) || value_is(agent, "hostname", word) ||
-		  strcmp(agent_name(agent), word) == 0 || strcmp(address, word) == 0 ||
-		  (dash != NULL && strcmp(dash + 1, word) == 0);
+	pk_text_auto_t *address = pk_asprintf("%s:%.0f", value_str(agent, "hostname"),
+					      value_real(agent, "port"));
 
-	free(address);
-	return is;
+	return value_is(agent, "id", word) || value_is(agent, "hostname", word) ||
+	       strcmp(agent_name(agent), word) == 0 || strcmp(address, word) == 0 ||
+	       (dash != NULL && strcmp(dash + 1, word) == 0);
 }
 
 json_t *agent_pick(const json_t *agents, const char *word, struct pk_err *err)
@@ -394,13 +392,12 @@ bool wait_explain(json_t *wanted, const char *role, const json_t *agents, const 
 			explain_quota(wanted, each.at, lines);
 	}
 	DOC_EACH (agent, agents) {
-		struct pk_buf why = PK_BUF_INIT;
+		pk_buf_auto_t why = PK_BUF_INIT;
 
 		possible |= explain_agent(wanted, role, agent.at, &why);
 		if (agent.index < AGENTS_EXPLAINED)
 			add_line(lines,
 				 pk_asprintf("%s %s", agent_name(agent.at), pk_buf_str(&why)));
-		pk_buf_release(&why);
 	}
 	if (count > AGENTS_EXPLAINED)
 		add_line(lines,

@@ -15,7 +15,7 @@
 
 static int choose_tasks(struct remote *r, json_t *chosen)
 {
-	json_t *all = NULL;
+	json_auto_t *all = NULL;
 	int rc = task_list(r, &all);
 
 	DOC_EACH (task, r->cli->args.count == 0 ? all : NULL) {
@@ -28,7 +28,6 @@ static int choose_tasks(struct remote *r, json_t *chosen)
 			rc = pk_err_set(&r->err, PK_ESTATE, "%s has ended",
 					value_str(doc_last(chosen), "id"));
 	}
-	json_decref(all);
 	return rc;
 }
 
@@ -40,19 +39,17 @@ static char *sample_key(const char *agent_id, const json_t *of, const char *exec
 static void sample_agent(struct remote *r, const json_t *agent, json_t *sample)
 {
 	struct request request = { .target = "/monitor/statistics" };
-	json_t *executors = NULL;
+	json_auto_t *executors = NULL;
 	struct peer peer;
 
 	if (agent_address(r, agent, &peer) != 0 || remote_ask(r, &peer, &request, &executors) != 0)
 		cli_note("%s: %s", agent_name(agent), r->err.text);
 	DOC_EACH (e, executors) {
-		char *key = sample_key(value_str(agent, "id"), e.at,
-				       value_str(e.at, "executor_id"));
+		pk_text_auto_t *key = sample_key(value_str(agent, "id"), e.at,
+						 value_str(e.at, "executor_id"));
 
 		json_object_set(sample, key, value_at(e.at, "statistics"));
-		free(key);
 	}
-	json_decref(executors);
 }
 
 /* Statistics by sample_key, from each agent that has one of the tasks. */
@@ -85,11 +82,10 @@ static double cpus_between(const json_t *before, const json_t *after)
 
 static json_t *usage_of(const json_t *task, const json_t *first, const json_t *second)
 {
-	char *key = sample_key(value_str(task, "slave_id"), task, task_executor_id(task));
+	pk_text_auto_t *key = sample_key(value_str(task, "slave_id"), task, task_executor_id(task));
 	json_t *before = json_object_get(first, key), *after = json_object_get(second, key);
 	double cpus = cpus_between(before, after);
 
-	free(key);
 	return json_pack("{s:s, s:s, s:o, s:O?, s:O?}", "id", value_str(task, "id"), "slave_id",
 			 value_str(task, "slave_id"), "cpus_used",
 			 cpus >= 0 ? json_real(cpus) : json_null(), "resources",
@@ -137,7 +133,7 @@ static json_t *use_by_agent(const json_t *first, json_t *second)
 	const char *key;
 
 	json_object_foreach (second, key, after) {
-		char *id = pk_strndup(key, strcspn(key, "/"));
+		pk_text_auto_t *id = pk_strndup(key, strcspn(key, "/"));
 		const json_t *sum = json_object_get(all, id);
 		double cpus = cpus_between(json_object_get(first, key), after);
 
@@ -147,7 +143,6 @@ static json_t *use_by_agent(const json_t *first, json_t *second)
 					      "mem",
 					      value_real(sum, "mem") +
 						      value_real(after, "mem_rss_bytes") / MIB));
-		free(id);
 	}
 	return all;
 }
@@ -168,13 +163,12 @@ static json_t *read_evictions(struct remote *r)
 static void print_evictions(const json_t *evictions, const json_t *agents)
 {
 	struct table t = evictions_table(evictions, agents, (double)net_wall_ms() / 1000);
-	struct pk_buf sentence = PK_BUF_INIT;
+	pk_buf_auto_t sentence = PK_BUF_INIT;
 
 	evictions_sentence(evictions, &sentence);
 	putchar('\n');
 	cli_say("%s", pk_buf_str(&sentence));
 	table_print(&t, "you may see none of the evicted tasks");
-	pk_buf_release(&sentence);
 }
 
 static void print_agents(struct remote *r, const json_t *agents, const json_t *used)
@@ -200,10 +194,10 @@ static void print_agents(struct remote *r, const json_t *agents, const json_t *u
 
 static void measure(struct remote *r, const json_t *tasks, const json_t *agents)
 {
-	json_t *first = sample_all(r, tasks, agents);
+	json_auto_t *first = sample_all(r, tasks, agents);
 
 	local_pause(r->loop, SAMPLE_MS);
-	json_t *second = sample_all(r, tasks, agents), *list = json_array();
+	json_auto_t *second = sample_all(r, tasks, agents), *list = json_array();
 	DOC_EACH (task, tasks)
 		json_array_append_new(list, usage_of(task.at, first, second));
 	json_auto_t *used = use_by_agent(first, second);
@@ -215,9 +209,6 @@ static void measure(struct remote *r, const json_t *tasks, const json_t *agents)
 		print_usage(list);
 	if (set->by_agent || (!set->json && r->cli->args.count == 0))
 		print_agents(r, agents, used);
-	json_decref(first);
-	json_decref(second);
-	json_decref(list);
 }
 
 int cmd_stats(struct remote *r)
@@ -227,15 +218,13 @@ int cmd_stats(struct remote *r)
 	if (r->cli->set.by_agent && r->cli->args.count > 0)
 		return pk_err_set(&r->err, PK_EINVAL, "--by-agent adds up all tasks: name none");
 	do {
-		json_t *tasks = json_array(), *agents = NULL;
+		json_auto_t *tasks = json_array(), *agents = NULL;
 
 		rc = choose_tasks(r, tasks);
 		if (rc == 0)
 			rc = agent_list(r, &agents);
 		if (rc == 0)
 			measure(r, tasks, agents);
-		json_decref(tasks);
-		json_decref(agents);
 	} while (rc == 0 && r->cli->set.follow && fflush(stdout) == 0);
 	return rc;
 }

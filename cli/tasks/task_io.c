@@ -1,5 +1,6 @@
 #include "cli/tasks/task_io.h"
 
+#include "base/mem.h"
 #include "cli/apps/folder_io.h"
 #include "cli/tasks/members_io.h"
 #include "net/http/relay.h"
@@ -13,12 +14,11 @@ static void add_parameter(struct pk_buf *out, const char *before, const char *va
 static int list_with(struct remote *r, const char *query, const char *value, const char *key,
 		     json_t **list)
 {
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 
 	add_parameter(&target, query, value);
-	int rc = remote_master_list(r, pk_buf_str(&target), key, list);
-	pk_buf_release(&target);
-	return rc;
+
+	return remote_master_list(r, pk_buf_str(&target), key, list);
 }
 
 int task_list(struct remote *r, json_t **tasks)
@@ -64,15 +64,14 @@ static int find_among(struct remote *r, json_t *tasks, const char *word, enum me
 {
 	if (task_pick_all(tasks, word, chosen, &r->err) == 0)
 		return 0;
-	char *app = folder_find_app(r, word);
+	pk_text_auto_t *app = folder_find_app(r, word);
 
 	if (app == NULL)
 		return json_array_append(chosen, member_find(r, tasks, word, need)) == 0
 			       ? 0
 			       : r->err.code;
-	int rc = task_pick_all(tasks, app, chosen, &r->err);
-	free(app);
-	return rc;
+
+	return task_pick_all(tasks, app, chosen, &r->err);
 }
 
 int task_find_among(struct remote *r, json_t *tasks, const char *word, json_t *chosen)
@@ -132,33 +131,31 @@ int task_find_running(struct remote *r, const char *word, json_t **task)
 
 int task_find(struct remote *r, const char *word, json_t **task)
 {
-	json_t *tasks = NULL;
+	json_auto_t *tasks = NULL;
 	int rc = list_candidates(r, word, &tasks);
 
 	if (rc == 0) {
 		*task = json_incref(task_pick(tasks, word, &r->err));
 		rc = *task != NULL ? 0 : PK_ENOENT;
 	}
-	json_decref(tasks);
 	return rc;
 }
 
 int agent_find(struct remote *r, const char *word, json_t **agent)
 {
-	json_t *agents = NULL;
+	json_auto_t *agents = NULL;
 	int rc = agent_list(r, &agents);
 
 	if (rc == 0) {
 		*agent = json_incref(agent_pick(agents, word, &r->err));
 		rc = *agent != NULL ? 0 : PK_ENOENT;
 	}
-	json_decref(agents);
 	return rc;
 }
 
 int task_refresh(struct remote *r, json_t **task)
 {
-	json_t *tasks = NULL;
+	json_auto_t *tasks = NULL;
 	int rc = list_with(r, "/tasks?task_id=", value_str(*task, "id"), "tasks", &tasks);
 	json_t *now = doc_find(tasks, "framework_id", value_str(*task, "framework_id"));
 
@@ -169,20 +166,18 @@ int task_refresh(struct remote *r, json_t **task)
 		rc = pk_err_set(&r->err, PK_ENOENT, "the master no longer knows task %s",
 				value_str(*task, "id"));
 	}
-	json_decref(tasks);
 	return rc;
 }
 
 int agent_by_id(struct remote *r, const char *id, json_t **agent)
 {
-	json_t *agents = NULL;
+	json_auto_t *agents = NULL;
 	int rc = list_with(r, "/slaves?slave_id=", id, "slaves", &agents);
 
 	*agent = json_incref(doc_find(agents, "id", id));
 	if (rc == 0 && *agent == NULL)
 		rc = pk_err_set(&r->err, PK_ENOENT,
 				"agent %s is unreachable or has left the cluster", id);
-	json_decref(agents);
 	return rc;
 }
 
@@ -213,15 +208,14 @@ int agent_address_by_id(struct remote *r, const char *id, struct peer *out)
 static int post_form(struct remote *r, const char *target, const char *framework_id,
 		     const char *task_id)
 {
-	struct pk_buf form = PK_BUF_INIT;
+	pk_buf_auto_t form = PK_BUF_INIT;
 
 	add_parameter(&form, "frameworkId=", framework_id);
 	if (task_id != NULL)
 		add_parameter(&form, "&taskId=", task_id);
-	int rc = remote_master(r, &(struct request){ .target = target, .form = pk_buf_str(&form) },
-			       NULL);
-	pk_buf_release(&form);
-	return rc;
+
+	return remote_master(r, &(struct request){ .target = target, .form = pk_buf_str(&form) },
+			     NULL);
 }
 
 int task_kill(struct remote *r, const json_t *task)
@@ -239,18 +233,17 @@ int task_kill(struct remote *r, const json_t *task)
 
 static bool has_live_task(struct remote *r, const char *framework_id)
 {
-	json_t *tasks = NULL;
+	json_auto_t *tasks = NULL;
 	bool live = list_with(r, "/tasks?framework_id=", framework_id, "tasks", &tasks) != 0;
 
 	DOC_EACH (task, tasks)
 		live = live || !task_has_ended(task.at);
-	json_decref(tasks);
 	return live;
 }
 
 void task_release_detached(struct remote *r, bool all)
 {
-	json_t *answer = NULL;
+	json_auto_t *answer = NULL;
 
 	pk_ignore(remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer), "then there are none");
 	DOC_EACH (f, value_at(answer, "get_frameworks.frameworks")) {
@@ -262,5 +255,4 @@ void task_release_detached(struct remote *r, bool all)
 			    value_count(f.at, "allocated_resources") == 0 && !has_live_task(r, id)))
 			pk_ignore(post_form(r, "/teardown", id, NULL), "the next call tries again");
 	}
-	json_decref(answer);
 }

@@ -31,9 +31,8 @@ static int add_variables(json_t *task, const struct pk_strs *pairs, struct pk_er
 
 		if (equals == NULL || equals == pair)
 			return pk_err_set(err, PK_EINVAL, "--env %s: write NAME=VALUE", pair);
-		char *name = pk_strndup(pair, (size_t)(equals - pair));
+		pk_text_auto_t *name = pk_strndup(pair, (size_t)(equals - pair));
 		launch_add_variable(task, name, equals + 1);
-		free(name);
 	}
 	return 0;
 }
@@ -46,13 +45,12 @@ static int add_resources(json_t *task, const struct cli_settings *set, struct pk
 		      { "mem", set->mem },
 		      { "disk", set->disk },
 		      { "gpus", set->gpus } };
-	json_t *scalars = json_object();
+	json_auto_t *scalars = json_object();
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(asked); i++)
 		rc = scalars_set(scalars, asked[i].name, asked[i].amount, err);
 	json_object_set_new(task, "resources", launch_resources(scalars));
-	json_decref(scalars);
 	return rc;
 }
 
@@ -64,10 +62,9 @@ static json_t *task_of(const struct cli *c, struct pk_err *err)
 
 	if (pk_random_secret(&suffix, sizeof(suffix), err) != 0)
 		return NULL;
-	char *id = pk_asprintf("%s.%08" PRIx32, name, suffix);
+	pk_text_auto_t *id = pk_asprintf("%s.%08" PRIx32, name, suffix);
 	json_t *task = json_pack("{s:o, s:{s:o}, s:o}", "name", value_string(name), "task_id",
 				 "value", value_string(id), "command", command_of(&c->args));
-	free(id);
 	if (set->image != NULL)
 		json_object_set_new(task, "container",
 				    launch_container(set->image, set->docker != 0, set->pull));
@@ -87,7 +84,8 @@ static int start(struct remote *r, const char *user, struct launch **out)
 
 	if (task == NULL)
 		return PK_EINVAL;
-	char *principal = colon != NULL ? pk_strndup(login, (size_t)(colon - login)) : NULL;
+	pk_text_auto_t *principal = colon != NULL ? pk_strndup(login, (size_t)(colon - login))
+						  : NULL;
 	struct launch_spec spec = {
 		.framework = set->detach ? launch_framework(TASK_DETACHED_FRAMEWORK, set->role,
 							    FAILOVER_DETACHED_S)
@@ -110,9 +108,8 @@ static int start(struct remote *r, const char *user, struct launch **out)
 		launch_add_capability(spec.framework, "GPU_RESOURCES");
 	if (set->revocable)
 		launch_add_capability(spec.framework, "REVOCABLE_RESOURCES");
-	int rc = launch_open(out, r, &spec);
-	free(principal);
-	return rc;
+
+	return launch_open(out, r, &spec);
 }
 
 struct run {

@@ -56,7 +56,6 @@ static int find(struct remote *r, const char *word, bool takes_any, json_t **vol
 	json_t *found = volumes_pick(all, word, NULL, &r->err);
 
 	DOC_EACH (each, found == NULL ? all : NULL) {
-
 		if (value_is(each.at, "kind", "persistent") && volumes_is_of(each.at, word))
 			json_array_append(owned, each.at);
 	}
@@ -168,7 +167,7 @@ static int reach_agent(struct remote *r, const json_t *volume, bool unused, stru
 static void call_begin(struct archive_call *x, const json_t *volume, bool import, bool replace)
 {
 	static const struct net_http_call_ops ops = { on_done, on_head, on_bytes, on_drain };
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 	struct peer peer;
 
 	if ((x->rc = reach_agent(x->remote, volume, import, &peer)) != 0 ||
@@ -190,7 +189,6 @@ static void call_begin(struct archive_call *x, const json_t *volume, bool import
 	x->name = value_str(volume, "name");
 	x->remote->status = 0;
 	x->call = api_client_call(&x->client, ask, "application/x-tar", &ops, x);
-	pk_buf_release(&target);
 }
 
 static int call_end(struct archive_call *x)
@@ -317,7 +315,7 @@ static int export_to_file(struct remote *r, const json_t *volume, const char *pa
 {
 	struct stat st;
 	bool direct = lstat(path, &st) == 0 && !S_ISREG(st.st_mode);
-	char *draft = pk_asprintf("%s.partial-XXXXXX", path);
+	pk_text_auto_t *draft = pk_asprintf("%s.partial-XXXXXX", path);
 	int fd = direct ? open(path, O_WRONLY | O_TRUNC | O_CLOEXEC) : mkostemp(draft, O_CLOEXEC);
 	int rc = fd >= 0 ? volume_export(r, volume, fd)
 			 : pk_err_sys(&r->err, errno, "create %s", path);
@@ -328,7 +326,6 @@ static int export_to_file(struct remote *r, const json_t *volume, const char *pa
 		pk_ignore(unlink(draft), "its name says that it is not whole");
 	if (fd >= 0)
 		close(fd);
-	free(draft);
 	return rc;
 }
 

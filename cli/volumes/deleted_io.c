@@ -3,14 +3,12 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/list_io.h"
 #include "cli/volumes/loss_io.h"
 #include "cli/volumes/use_io.h"
 #include "cli/volumes/volumes.h"
-#include "net/http/relay.h"
 
 #define DELETED     "/paddock/volumes/deleted"
 #define UNDELETE    "/paddock/volumes/undelete"

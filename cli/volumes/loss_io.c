@@ -1,6 +1,5 @@
 #include "cli/volumes/loss_io.h"
 
-#include "base/encode.h"
 #include "cli/backup/backup_state.h"
 #include "cli/machines/image_io.h"
 #include "cli/security/password_io.h"

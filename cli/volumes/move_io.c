@@ -352,12 +352,11 @@ int cmd_volume_move(struct remote *r)
 			"give either --to MACHINE, with a name of paddock agents, or --cancel");
 	if (list_moves(r, &answer) != 0)
 		return r->err.code;
-	char *word = holder_for(r, r->cli->args.items[0]);
+	pk_text_auto_t *word = holder_for(r, r->cli->args.items[0]);
 	const json_t *running = running_move(value_at(answer, "moves"), word);
 	int rc = r->cli->set.volume_cancel ? cancel(r, running, &move)
 					   : move_volume(r, word, running, &move);
 
-	free(word);
 	if (rc == 0 && r->cli->set.json)
 		doc_print(move);
 	return rc;

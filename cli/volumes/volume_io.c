@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/encode.h"
 #include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/local/local_io.h"
@@ -236,7 +235,7 @@ static int check_external(struct remote *r, const struct survey *s, const json_t
 static int check_not_stray(struct remote *r, const json_t *volume)
 {
 	json_auto_t *import = NULL;
-	char *id = pk_asprintf("reservation:%s", value_str(volume, "instance"));
+	pk_text_auto_t *id = pk_asprintf("reservation:%s", value_str(volume, "instance"));
 	int rc = 0;
 
 	if (remote_scheduler(r, &(struct request){ .target = "/v2/import" }, &import) == 0 &&
@@ -245,7 +244,6 @@ static int check_not_stray(struct remote *r, const json_t *volume)
 				"%s was left alone by an import: paddock import confirm %s "
 				"destroys it",
 				value_str(volume, "name"), id);
-	free(id);
 	return rc;
 }
 

@@ -163,11 +163,9 @@ void volumes_add_owners(json_t *all, const json_t *list, const char *framework_i
 
 bool volumes_is_of(const json_t *volume, const char *word)
 {
-	char *id = pk_asprintf("/%s", word + (*word == '/'));
-	bool is = value_is(volume, "owner", id) || value_lists(value_at(volume, "users"), id);
+	pk_text_auto_t *id = pk_asprintf("/%s", word + (*word == '/'));
 
-	free(id);
-	return is;
+	return value_is(volume, "owner", id) || value_lists(value_at(volume, "users"), id);
 }
 
 void volumes_add_deleted(json_t *all, const json_t *agent, const json_t *list)

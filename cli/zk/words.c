@@ -25,7 +25,7 @@ const char *words_take(const char *at, const char *ends, struct pk_buf *word)
 
 int words_split(const char *line, struct pk_strs *out, struct pk_err *err)
 {
-	struct pk_buf word = PK_BUF_INIT;
+	pk_buf_auto_t word = PK_BUF_INIT;
 
 	while (line != NULL) {
 		while (is_blank(*line))
@@ -37,6 +37,5 @@ int words_split(const char *line, struct pk_strs *out, struct pk_err *err)
 		if (line != NULL)
 			pk_strs_add(out, pk_buf_bytes(&word));
 	}
-	pk_buf_release(&word);
 	return line != NULL ? 0 : pk_err_set(err, PK_EINVAL, "a quote is not closed");
 }

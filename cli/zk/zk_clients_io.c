@@ -9,7 +9,7 @@
 
 static int take_census(struct zk_control *control, struct zk_census *census, struct pk_err *err)
 {
-	struct pk_buf arguments = PK_BUF_INIT;
+	pk_buf_auto_t arguments = PK_BUF_INIT;
 	struct pk_bytes body;
 	int rc = 0;
 
@@ -24,7 +24,6 @@ static int take_census(struct zk_control *control, struct zk_census *census, str
 			rc = 0;
 		}
 	}
-	pk_buf_release(&arguments);
 	return rc;
 }
 

@@ -49,7 +49,7 @@ static bool means_context(const struct cli *c, struct net_loop *loop)
 	if (cli_variable("PADDOCK_CONTEXT") != NULL ||
 	    (c->prefers_admin && access(CONTEXT_MACHINE_DIR "/identity.pem", R_OK) == 0))
 		return true;
-	char *current = context_current();
+	pk_text_auto_t *current = context_current();
 	if (current == NULL)
 		return false;
 	ask_all(loop, &local, 1, c->set.timeout_ms);
@@ -58,7 +58,6 @@ static bool means_context(const struct cli *c, struct net_loop *loop)
 				 : "Using the store of the context %s.",
 		 current);
 	pk_buf_release(&local.answer);
-	free(current);
 	return !local.connected;
 }
 
@@ -66,7 +65,7 @@ int zk_context_prefer(const struct cli *c, struct net_loop *loop, char **servers
 		      struct net_tls **tls, struct pk_err *err)
 {
 	struct cli for_gateway = *c, for_store = *c;
-	struct pk_buf found = PK_BUF_INIT;
+	pk_buf_auto_t found = PK_BUF_INIT;
 
 	if (!means_context(c, loop))
 		return 0;
@@ -78,7 +77,6 @@ int zk_context_prefer(const struct cli *c, struct net_loop *loop, char **servers
 	free(*servers);
 	*servers = pk_strdup(pk_buf_str(&found));
 	*err = r.err;
-	pk_buf_release(&found);
 	remote_release(&r);
 	return rc;
 }

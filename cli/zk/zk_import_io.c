@@ -153,7 +153,8 @@ static int read_line(struct load *l, struct pk_bytes line)
 {
 	json_error_t why;
 	struct pk_err err = PK_ERR_INIT;
-	json_t *o = json_loadb((const char *)line.data, line.len, JSON_REJECT_DUPLICATES, &why);
+	json_auto_t *o = json_loadb((const char *)line.data, line.len, JSON_REJECT_DUPLICATES,
+				    &why);
 	int rc = 0;
 
 	if (o == NULL)
@@ -162,7 +163,6 @@ static int read_line(struct load *l, struct pk_bytes line)
 		rc = read_node(l, o, &err);
 	else if (json_integer_value(json_object_get(o, "paddock_export")) != FORMAT)
 		rc = pk_err_set(&err, PK_EINVAL, "not an export of paddock zk export");
-	json_decref(o);
 	return rc == 0 ? CLI_OK : cli_fail(l->c, CLI_FAILED, "line %zu: %s", l->lines, err.text);
 }
 

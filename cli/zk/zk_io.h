@@ -55,6 +55,8 @@ const char *zks_server(const struct zks *z);
 /* A zkc_done_f whose owner is a struct zks_answer. */
 void zks_answer_take(void *owner, const struct zkc_result *r);
 void zks_answer_release(struct zks_answer *a);
+/* A local answer of this type is released when its scope ends. */
+#define zks_answer_auto_t __attribute__((cleanup(zks_answer_release))) struct zks_answer
 struct zk_strings zks_answer_names(struct zks_answer *a);
 struct zk_acls zks_answer_acl(struct zks_answer *a);
 struct zk_ids zks_answer_ids(struct zks_answer *a);

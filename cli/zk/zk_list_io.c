@@ -95,14 +95,13 @@ static void ls_print(const struct cli *c, const struct walk *w)
 static int32_t leave_watch(struct zks *z, const char *path)
 {
 	struct zkc_watch watch = zks_watch(z, 1);
-	struct zks_answer a = ZKS_ANSWER_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 	if (watch.call == NULL)
 		return ZK_OK;
 	zkc_children(zks_client(z), pk_bytes_str(path), watch, zks_answer_take, &a);
-	int32_t err = zks_wait(z, &a);
-	zks_answer_release(&a);
-	return err;
+
+	return zks_wait(z, &a);
 }
 
 int cmd_zk_ls(const struct cli *c)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/json.h"
+#include "base/mem.h"
 #include "base/utf8.h"
 #include "cli/zk/zk_control_io.h"
 #include "cli/zk/zk_text.h"
@@ -94,7 +95,7 @@ static int print_changes(struct reading *r, struct pk_bytes changes, struct pk_e
 
 static int read_page(struct reading *r, struct pk_err *err)
 {
-	struct pk_buf request = PK_BUF_INIT;
+	pk_buf_auto_t request = PK_BUF_INIT;
 	struct zk_move_history page;
 	struct pk_bytes body;
 
@@ -102,7 +103,6 @@ static int read_page(struct reading *r, struct pk_err *err)
 	int rc = zk_control_ask(&r->control, ZK_MOVE_HISTORY, pk_buf_bytes(&request), &body, err);
 	struct zk_rd in = zk_rd(body);
 
-	pk_buf_release(&request);
 	if (rc != 0)
 		return rc;
 	if (zk_move_history_decode(&in, &page) != 0 ||
@@ -122,14 +122,13 @@ static int read_page(struct reading *r, struct pk_err *err)
 static int print_log(struct reading *r, const struct cli *c)
 {
 	struct zks *z = r->control.session;
-	struct zks_answer synced = ZKS_ANSWER_INIT;
+	zks_answer_auto_t synced = ZKS_ANSWER_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	char time[40];
 
 	zkc_sync(zks_client(z), pk_bytes_str("/"), zks_answer_take, &synced);
 	int32_t failure = zks_wait(z, &synced);
 
-	zks_answer_release(&synced);
 	if (failure != ZK_OK)
 		return zks_refused(z, "sync", failure);
 	do {
@@ -162,7 +161,7 @@ static bool parse_session(const char *text, int64_t *id)
 int cmd_zk_log(const struct cli *c)
 {
 	struct reading r = { .wish = { .from = 1, .with_data = c->set.json } };
-	char *path = NULL;
+	pk_text_auto_t *path = NULL;
 
 	if (c->set.log_session != NULL && !parse_session(c->set.log_session, &r.wish.session))
 		return cli_fail(c, CLI_USAGE,
@@ -176,6 +175,5 @@ int cmd_zk_log(const struct cli *c)
 
 	if (status == CLI_OK)
 		status = zk_control_end(&r.control, print_log(&r, c));
-	free(path);
 	return status;
 }

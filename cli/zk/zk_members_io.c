@@ -113,7 +113,7 @@ static void add_lines(const char *text, struct pk_buf *out)
 
 static int read_members(const struct cli *c, struct pk_buf *out)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	int rc = 0;
 
@@ -123,15 +123,13 @@ static int read_members(const struct cli *c, struct pk_buf *out)
 		rc = pk_file_read(c->set.file, FILE_BYTES_MAX, &text, &err);
 	for (const char *at = pk_buf_str(&text); rc == 0 && *at != '\0';) {
 		size_t len = strcspn(at, "\n");
-		char *line = pk_strndup(at, len);
+		pk_text_auto_t *line = pk_strndup(at, len);
 
 		if (strncmp(line, "server.", strlen("server.")) == 0)
 			add_lines(line, out);
-		free(line);
 		at += len;
 		at += *at == '\n';
 	}
-	pk_buf_release(&text);
 	return rc == 0 ? CLI_OK : cli_fail(c, CLI_USAGE, "%s", err.text);
 }
 
@@ -167,7 +165,7 @@ static int reconfig(const struct cli *c, const struct pk_buf *joining, const str
 
 int cmd_zk_reconfig(const struct cli *c)
 {
-	struct pk_buf joining = PK_BUF_INIT, leaving = PK_BUF_INIT, members = PK_BUF_INIT;
+	pk_buf_auto_t joining = PK_BUF_INIT, leaving = PK_BUF_INIT, members = PK_BUF_INIT;
 	int status = read_members(c, &members);
 
 	for (size_t i = 0; i < c->set.add.count; i++)
@@ -183,9 +181,6 @@ int cmd_zk_reconfig(const struct cli *c)
 				: "nothing to change: give --add or --remove, or --members");
 	if (status == CLI_OK)
 		status = reconfig(c, &joining, &leaving, &members);
-	pk_buf_release(&joining);
-	pk_buf_release(&leaving);
-	pk_buf_release(&members);
 	return status;
 }
 
@@ -194,7 +189,7 @@ int cmd_zk_reconfig(const struct cli *c)
 int cmd_zk_move_leader(const struct cli *c)
 {
 	const char *text = c->args.count > 0 ? c->args.items[0] : NULL;
-	struct pk_buf request = PK_BUF_INIT;
+	pk_buf_auto_t request = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	struct zk_control control;
 	struct pk_bytes body;
@@ -214,6 +209,5 @@ int cmd_zk_move_leader(const struct cli *c)
 		status = zk_control_fail(c, &err);
 	else
 		cli_say("Server %" PRId64 " leads.", zk_rd_long(&(struct zk_rd){ .in = body }));
-	pk_buf_release(&request);
 	return zk_control_end(&control, status);
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "cli/cmd_line.h"
 #include "cli/zk/words.h"
 #include "cli/zk/zk_io.h"
@@ -21,7 +20,7 @@ struct transaction {
 
 static int add_create(struct transaction *t, const struct cli *op)
 {
-	struct pk_buf items = PK_BUF_INIT;
+	pk_buf_auto_t items = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	struct zk_acls acl = zk_acls_open();
 	const char *data = op->args.count > 1 ? op->args.items[1] : "";
@@ -37,7 +36,6 @@ static int add_create(struct transaction *t, const struct cli *op)
 	if (status == CLI_OK)
 		zkc_multi_create(t->multi, pk_bytes_str(op->args.items[0]), pk_bytes_str(data), acl,
 				 mode, op->set.ttl_ms);
-	pk_buf_release(&items);
 	return status;
 }
 
@@ -107,7 +105,7 @@ static int add_words(struct transaction *t, struct pk_strs *words)
 
 static int add_line(struct transaction *t, const char *line)
 {
-	struct pk_strs words = PK_STRS_INIT;
+	pk_strs_auto_t words = PK_STRS_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	int status = CLI_OK;
 
@@ -119,13 +117,12 @@ static int add_line(struct transaction *t, const char *line)
 		status = add_words(t, &words);
 	if (status == CLI_OK && words.count > 0)
 		pk_strs_add(&t->texts, pk_bytes_str(line));
-	pk_strs_release(&words);
 	return status;
 }
 
 static int add_stdin(struct transaction *t)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int status = zks_read_stdin(t->c, &text);
 
 	for (char *at = (char *)(uintptr_t)pk_buf_str(&text); status == CLI_OK && *at != '\0';) {
@@ -136,7 +133,6 @@ static int add_stdin(struct transaction *t)
 		status = add_line(t, at);
 		at = next;
 	}
-	pk_buf_release(&text);
 	return status;
 }
 

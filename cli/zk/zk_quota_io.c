@@ -49,23 +49,21 @@ static void limits_text(const int64_t limits[LIMIT_COUNT], struct pk_buf *out)
 static int32_t read_node(struct zks *z, const char *path, const char *name,
 			 int64_t limits[LIMIT_COUNT])
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
-	char *whole = pk_asprintf("%s%s%s", TOP, path, name);
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
+	pk_text_auto_t *whole = pk_asprintf("%s%s%s", TOP, path, name);
 
 	zkc_get(zks_client(z), pk_bytes_str(whole), ZKC_NO_WATCH, zks_answer_take, &a);
 	int32_t err = zks_wait(z, &a);
 	limits_read(pk_buf_str(&a.data), limits);
-	zks_answer_release(&a);
-	free(whole);
 	return err;
 }
 
 static int32_t write_node(struct zks *z, const char *path, const char *name,
 			  const int64_t limits[LIMIT_COUNT], bool is_new)
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
-	struct pk_buf text = PK_BUF_INIT;
-	char *whole = pk_asprintf("%s%s%s", TOP, path, name);
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
+	pk_text_auto_t *whole = pk_asprintf("%s%s%s", TOP, path, name);
 	int32_t err = is_new ? zks_create_parents(z, whole, zk_acls_open()) : ZK_OK;
 
 	limits_text(limits, &text);
@@ -77,9 +75,6 @@ static int32_t write_node(struct zks *z, const char *path, const char *name,
 			zks_answer_take, &a);
 	if (err == ZK_OK)
 		err = zks_wait(z, &a);
-	zks_answer_release(&a);
-	pk_buf_release(&text);
-	free(whole);
 	return err;
 }
 
@@ -112,11 +107,10 @@ static char *other_quota(struct zks *z, const char *path)
 
 static int32_t exists(struct zks *z, const char *path)
 {
-	struct zks_answer a = ZKS_ANSWER_INIT;
+	zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 	zkc_exists(zks_client(z), pk_bytes_str(path), ZKC_NO_WATCH, zks_answer_take, &a);
 	int32_t err = zks_wait(z, &a);
-	zks_answer_release(&a);
 	return err == ZK_ENOAUTH ? ZK_OK : err;
 }
 
@@ -155,7 +149,7 @@ int cmd_zk_setquota(const struct cli *c)
 	if (status != CLI_OK)
 		return status;
 	int32_t err = exists(z, path);
-	char *other = err == ZK_OK ? other_quota(z, path) : NULL;
+	pk_text_auto_t *other = err == ZK_OK ? other_quota(z, path) : NULL;
 	if (other != NULL)
 		status = cli_fail(c, CLI_FAILED,
 				  "%s has a quota already, and %s and %s cannot both have one",
@@ -164,7 +158,6 @@ int cmd_zk_setquota(const struct cli *c)
 		err = put_limits(z, path, wishes);
 	if (err != ZK_OK)
 		status = zks_refused(z, path, err);
-	free(other);
 	return zks_end(z, path, NULL, status);
 }
 
@@ -205,7 +198,7 @@ int cmd_zk_listquota(const struct cli *c)
 /* Deletes the quota's nodes, and the folders made for them, when the last limit is removed. */
 static int32_t drop_limits(struct zks *z, const char *path)
 {
-	char *top = pk_asprintf("%s%s", TOP, path);
+	pk_text_auto_t *top = pk_asprintf("%s%s", TOP, path);
 	struct walk w = { 0 };
 	int32_t err = zks_walk(z, top, 0, &w);
 
@@ -213,15 +206,13 @@ static int32_t drop_limits(struct zks *z, const char *path)
 		err = zks_delete_all(z, &w, ZKS_WINDOW, NULL);
 	for (char *slash = strrchr(top, '/'); err == ZK_OK && slash > top + strlen(TOP);
 	     slash = strrchr(top, '/')) {
-		struct zks_answer a = ZKS_ANSWER_INIT;
+		zks_answer_auto_t a = ZKS_ANSWER_INIT;
 
 		*slash = '\0';
 		zkc_delete(zks_client(z), pk_bytes_str(top), ZK_VERSION_ANY, zks_answer_take, &a);
 		err = zks_wait(z, &a);
-		zks_answer_release(&a);
 	}
 	walk_release(&w);
-	free(top);
 	return err == ZK_ENOTEMPTY ? ZK_OK : err;
 }
 

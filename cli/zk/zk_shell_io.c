@@ -76,7 +76,8 @@ static char *complete_path(struct shell *s, const char *start, int i)
 
 	if (slash == NULL)
 		return NULL;
-	char *parent = slash == start ? pk_strdup("/") : pk_strndup(start, (size_t)(slash - start));
+	pk_text_auto_t *parent = slash == start ? pk_strdup("/")
+						: pk_strndup(start, (size_t)(slash - start));
 	if (zks_walk(s->z, parent, 1, &w) != ZK_OK)
 		w.count = 0;
 	for (size_t k = 1; found == NULL && k < w.count; k++) {
@@ -85,7 +86,6 @@ static char *complete_path(struct shell *s, const char *start, int i)
 					    w.nodes[k].stat.num_children > 0 ? "/" : "");
 	}
 	walk_release(&w);
-	free(parent);
 	return found;
 }
 
@@ -129,9 +129,8 @@ static int redo(struct shell *s, const struct pk_strs *words)
 
 	if (i + 1 >= s->history.count || strncmp(s->history.items[i], "redo", 4) == 0)
 		return cli_fail(s->c, CLI_USAGE, "redo NUMBER: see history");
-	char *line = pk_strdup(s->history.items[i]);
+	pk_text_auto_t *line = pk_strdup(s->history.items[i]);
 	run_line(s, line);
-	free(line);
 	return s->status;
 }
 
@@ -164,7 +163,7 @@ static const struct {
 static int run_words(struct shell *s, const struct pk_strs *words)
 {
 	const struct cli_command *command = cli_command_named("zk", words->items[0]);
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (size_t i = 0; i < PK_COUNT(own_words); i++) {
 		if (strcmp(own_words[i].word, words->items[0]) == 0)
@@ -174,13 +173,12 @@ static int run_words(struct shell *s, const struct pk_strs *words)
 		return cli_run(command, (int)words->count, words->items, s->z);
 	cli_unknown("zk", words->items[0], &text);
 	fputs(pk_buf_str(&text), stderr);
-	pk_buf_release(&text);
 	return CLI_USAGE;
 }
 
 static void run_line(struct shell *s, const char *line)
 {
-	struct pk_strs words = PK_STRS_INIT;
+	pk_strs_auto_t words = PK_STRS_INIT;
 	struct pk_err err = PK_ERR_INIT;
 
 	if (words_split(line, &words, &err) != 0)
@@ -188,7 +186,6 @@ static void run_line(struct shell *s, const char *line)
 	else if (words.count > 0)
 		s->status = run_words(s, &words);
 	fflush(stdout);
-	pk_strs_release(&words);
 }
 
 int cmd_zk_shell(const struct cli *c)
@@ -204,7 +201,7 @@ int cmd_zk_shell(const struct cli *c)
 	if (person)
 		printf("connected to %s; help lists the commands, quit leaves\n", zks_server(s.z));
 	while (!s.over) {
-		char *line = prompt_line("zk> ");
+		pk_text_auto_t *line = prompt_line("zk> ");
 
 		if (line == NULL)
 			break;
@@ -212,7 +209,6 @@ int cmd_zk_shell(const struct cli *c)
 			pk_strs_add(&s.history, pk_bytes_str(line));
 		run_line(&s, line);
 		pk_ignore(zks_take_interrupt(s.z), "it ended the command, not us");
-		free(line);
 		s.over = s.over ||
 			 (!person && s.status != CLI_OK); /* a script ends where it fails */
 	}

@@ -141,7 +141,7 @@ static struct node *queue_pop(struct zk_tree_copy *p)
 
 static const struct acl *acl_kept(struct zk_tree_copy *p, const struct zkc_result *r)
 {
-	struct pk_buf text = PK_BUF_INIT, one = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT, one = PK_BUF_INIT;
 	struct pk_json j = { .out = &text };
 	struct zk_acls list = r->acl;
 	struct zk_acl acl;
@@ -160,8 +160,6 @@ static const struct acl *acl_kept(struct zk_tree_copy *p, const struct zkc_resul
 		kept->text = pk_strdup(pk_buf_str(&text));
 		HASH_ADD_KEYPTR(hh, p->acls, kept->text, text.len, kept);
 	}
-	pk_buf_release(&text);
-	pk_buf_release(&one);
 	return kept;
 }
 
@@ -195,7 +193,7 @@ static void on_children(void *owner, const struct zkc_result *r)
 	struct node *n = owner;
 	struct zk_strings names = r->names;
 	struct pk_bytes name;
-	struct pk_buf path = PK_BUF_INIT;
+	pk_buf_auto_t path = PK_BUF_INIT;
 
 	n->p->flying--;
 	n->asked--;
@@ -212,7 +210,6 @@ static void on_children(void *owner, const struct zkc_result *r)
 		if (!child->listed)
 			enqueue(child);
 	}
-	pk_buf_release(&path);
 }
 
 /* Comes behind the data: with it the node is read. */

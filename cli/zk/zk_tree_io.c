@@ -78,11 +78,11 @@ int32_t zks_walk(struct zks *z, const char *root, size_t depth, struct walk *out
 		struct zk_strings names = zks_answer_names(&s->a);
 		struct pk_bytes name;
 		const char *parent = n->path[1] == '\0' ? "" : n->path;
-		char *parent_copy = pk_strdup(parent); /* nodes move when there are more */
+		pk_text_auto_t *parent_copy = pk_strdup(
+			parent); /* nodes move when there are more */
 		while (zk_strings_next(&names, &name))
 			walk_add(&w, &room,
 				 pk_asprintf("%s/%.*s", parent_copy, (int)name.len, name.data));
-		free(parent_copy);
 	}
 	if (err != ZK_OK) { /* the answers still to come would land in freed memory */
 		for (size_t i = 0; i < ZKS_WINDOW; i++)

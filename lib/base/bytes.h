@@ -43,7 +43,9 @@ bool pk_bytes_starts(struct pk_bytes text, struct pk_bytes prefix);
 /* True when `a` spells exactly the C string `text`. */
 bool pk_bytes_is(struct pk_bytes a, const char *text);
 
-void pk_buf_release(struct pk_buf *b);              /* frees; b is as after PK_BUF_INIT */
+void pk_buf_release(struct pk_buf *b); /* frees; b is as after PK_BUF_INIT */
+/* A local buffer of this type is released when its scope ends, as a json_auto_t is. It needs an initializer. */
+#define pk_buf_auto_t __attribute__((cleanup(pk_buf_release))) struct pk_buf
 void pk_buf_clear(struct pk_buf *b);                /* length 0, memory kept */
 void pk_buf_enlarge(struct pk_buf *b, size_t more); /* what pk_buf_reserve does when it must */
 /* Room for `more` bytes beyond len; returns where they go. len is unchanged. */

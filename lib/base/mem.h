@@ -19,6 +19,13 @@ char *pk_strdup(const char *text);               /* returns owned */
 char *pk_strndup(const char *text, size_t len);  /* returns owned, NUL-terminated */
 char *pk_asprintf(const char *fmt, ...) PK_PRINTF(1, 2); /* returns owned */
 
+static inline void pk_text_free(char **text)
+{
+	free(*text);
+}
+/* A local `pk_text_auto_t *name` is a string that is freed when its scope ends. It needs an initializer. */
+#define pk_text_auto_t __attribute__((cleanup(pk_text_free))) char
+
 /* What was freed goes back to the system. Others who allocate wait meanwhile, a millisecond for some
  * MiB: for a quiet moment, and not for a loop's thread. */
 void pk_mem_give_back(void);

@@ -45,6 +45,8 @@ struct pk_strs { /* owns its items; PK_STRS_INIT, then pk_strs_release */
 #define PK_STRS_INIT ((struct pk_strs){ 0 })
 void pk_strs_add(struct pk_strs *s, struct pk_bytes item); /* copies */
 void pk_strs_release(struct pk_strs *s);
+/* A local list of this type is released when its scope ends. It needs an initializer. */
+#define pk_strs_auto_t __attribute__((cleanup(pk_strs_release))) struct pk_strs
 /* Returns owned: the parts of `text` (may be NULL) between any of the separators, trimmed, none empty. */
 struct pk_strs pk_strs_split(const char *text, const char *separators);
 bool pk_strs_has(const struct pk_strs *s, const char *item);
