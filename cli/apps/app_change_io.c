@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_group_io.h"
-#include "cli/apps/app_history_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/app_preview_io.h"
 #include "cli/apps/release_io.h"

@@ -1,5 +1,4 @@
-#include "cli/apps/app_history_io.h"
-
+/* paddock app history, and the rollback of a whole group. */
 #include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/app_preview_io.h"

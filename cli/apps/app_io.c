@@ -8,8 +8,6 @@
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_group_io.h"
-#include "cli/apps/app_members_io.h"
-#include "cli/apps/app_search_io.h"
 #include "cli/apps/folder_io.h"
 #include "cli/tasks/members.h"
 #include "cli/tasks/output_io.h"

@@ -28,6 +28,19 @@ PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject,
 /* Appends why an entry of the queue has instances without a place; nothing if it has none. */
 void app_explain_wait(const json_t *entry, struct pk_buf *out);
 
+/* app_history_io.c. Returns the group of the first argument to the version of the second, or else to its previous release. */
+PK_CHECKED int app_roll_back_group(struct remote *r);
+/* app_search_io.c. Searches the output of all instances that the agents still have, and prints the lines in the order of
+ * their times. Returns CLI_FAILED after the other lines if an agent could not be searched. */
+PK_CHECKED int app_search(struct remote *r);
+
+/* ---- app_members_io.c ---- */
+
+/* Prints the table of the app's instances. Members are sorted by number, and a number without a task has a row too. */
+void app_print_instances(struct remote *r, const json_t *app);
+/* Prints the members' names, the fixed ports, the readiness command, stopBudget and beforeRemoval, if it has them. */
+void app_print_member_fields(const json_t *app);
+
 /* ---- app_volumes_io.c ---- */
 
 /* Returns 1 if /v2/info lists the feature, 0 if not, or a negative code. A scheduler ignores the parameters of a

@@ -1,5 +1,4 @@
-#include "cli/apps/app_members_io.h"
-
+/* The instances in `paddock app show`, with what only members of a numbered app have. */
 #include <limits.h>
 
 #include "base/mem.h"

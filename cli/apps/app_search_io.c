@@ -1,15 +1,16 @@
 /*
+ * paddock app logs with --since or --grep.
+ *
  * The agents search; this file merges their answers. Each stream of each instance is read page by page, and the
  * stream whose next line is the oldest is printed first, so a long result needs little memory.
  */
-#include "cli/apps/app_search_io.h"
-
 #include <stdio.h>
 
 #include "api/stamp.h"
 #include "base/encode.h"
 #include "base/mem.h"
 #include "cli/apps/app_group_io.h"
+#include "cli/apps/app_io.h"
 #include "cli/local/local_io.h"
 #include "cli/moment_io.h"
 #include "cli/tasks/task_io.h"

@@ -1,6 +1,5 @@
 /* Asks agents about the images of a Compose project, and completes its release. */
 #include "cli/apps/apply_io.h"
-#include "cli/apps/apply_ports_io.h"
 #include "cli/compose/adapt.h"
 #include "cli/compose/keys.h"
 #include "cli/compose/unchecked.h"

@@ -33,6 +33,10 @@ void apply_read_folder(struct release *out);
 /* apply_images_io.c. Completes a Compose release as cli/compose/adapt.h says, and fills `images`. */
 PK_CHECKED int apply_complete(struct apply *a, struct project *p);
 
+/* apply_ports_io.c. Gives each published port that the scheduler refuses a free one and a note, or a problem with
+ * --no-free-ports. */
+PK_CHECKED int apply_settle_ports(struct apply *a, struct project *p);
+
 /* apply_plan_io.c */
 /* Fills `before` and `volumes`. It first waits for a release that runs, or cancels that with --force. */
 PK_CHECKED int apply_read_before(struct apply *a);

@@ -1,6 +1,6 @@
-#include "cli/apps/apply_ports_io.h"
-
+/* Replaces the published ports of a Compose project that its user may not take. */
 #include "cli/apps/app_io.h"
+#include "cli/apps/apply_io.h"
 #include "cli/compose/keys.h"
 
 /* Sets *answer to the scheduler's owned answer. */

@@ -1,9 +1,7 @@
 #include "cli/compose/adapt.h"
 
 #include "base/mem.h"
-#include "cli/compose/capabilities.h"
 #include "cli/compose/service.h"
-#include "cli/compose/standard_devices.h"
 #include "mesosproto/extensions/container_labels.h"
 #include "mesosproto/extensions/overlay_labels.h"
 

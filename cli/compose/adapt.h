@@ -48,6 +48,12 @@ bool adapt_is_replicated(const json_t *app);
 void adapt_start(const struct adapted_service *s, const char *name);
 /* The members that this one needs must be complete. */
 void adapt_loosen_dependencies(const struct adapted_service *s);
+/* If the parameters of a definition's `docker` add only default capabilities, this replaces them by parameters that
+ * reach the same set by dropping alone. */
+void capabilities_only_drop(json_t *docker);
+/* Removes the mounts of /dev/null and the like, with a note. A service that only they have tied to one machine is no
+ * longer pinned. */
+void standard_devices_remove(const struct adapted_service *s);
 
 /* Gives the services their volumes, and adds the shared ones to the release. */
 void adapt_add_volumes(const struct adapted_service *all, size_t count);

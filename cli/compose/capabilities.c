@@ -1,8 +1,8 @@
-#include "cli/compose/capabilities.h"
-
+/* Lets a service keep some of Docker's default capabilities without a grant. */
 #include <linux/capability.h>
 #include <strings.h>
 
+#include "cli/compose/adapt.h"
 #include "mesosproto/mesos.pb-c.h"
 
 #define BIT(name) (UINT64_C(1) << CAP_##name)

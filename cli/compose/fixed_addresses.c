@@ -1,5 +1,4 @@
-#include "cli/compose/fixed_addresses.h"
-
+/* Judges `ipv4_address` and `ipv6_address`, which the cluster cannot honour. */
 #include <ctype.h>
 
 #include "cli/compose/service.h"

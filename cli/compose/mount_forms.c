@@ -1,7 +1,7 @@
-#include "cli/compose/mount_forms.h"
-
+/* Replaces mounts that are another way to write a tmpfs or a bind mount. */
 #include "base/mem.h"
 #include "cli/compose/keys.h"
+#include "cli/compose/release.h"
 
 /* Returns owned: the source of each mount -> the number of its mounts. */
 static json_t *count_sources(json_t *services)

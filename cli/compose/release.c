@@ -4,8 +4,6 @@
 
 #include "base/mem.h"
 #include "cli/compose/compose.h"
-#include "cli/compose/fixed_addresses.h"
-#include "cli/compose/mount_forms.h"
 #include "cli/compose/variables.h"
 
 /* ---- members ---- */

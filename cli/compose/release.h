@@ -54,7 +54,11 @@ json_t *release_job_id(const char *path); /* returns owned: "shop.report" for "/
 json_t *release_add(struct release *r, struct project *p, const char *place, const char *kind,
 		    const char *path, json_t *definition);
 
+/* Changes the result of compose_read. It handles the local driver's options. */
+void mount_forms_simplify(struct project *p, json_t *model);
 void release_from_compose(struct release *r, struct project *p, const json_t *model);
+/* Refuses an address that a definition or its files name, or that other projects may rely on. Any other gets a note. */
+void fixed_addresses_judge(const struct release *r, struct project *p);
 void release_from_definitions(struct release *r, struct project *p, struct source *files,
 			      size_t count);
 

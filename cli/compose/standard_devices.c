@@ -1,5 +1,5 @@
-#include "cli/compose/standard_devices.h"
-
+/* Leaves out mounts of the machine's devices that every container has already. */
+#include "cli/compose/adapt.h"
 #include "cli/compose/keys.h"
 
 static bool is_standard(const json_t *volume)

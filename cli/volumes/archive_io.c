@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
-#include "cli/volumes/list_io.h"
 #include "cli/volumes/loss_io.h"
+#include "cli/volumes/volume_io.h"
 #include "cli/volumes/volumes.h"
 
 #define PIECE_BYTES       (256 << 10)

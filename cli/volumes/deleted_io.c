@@ -1,13 +1,10 @@
 /* paddock volume list --deleted, undelete and purge. */
-#include "cli/volumes/deleted_io.h"
-
 #include <stdlib.h>
 
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
-#include "cli/volumes/list_io.h"
 #include "cli/volumes/loss_io.h"
-#include "cli/volumes/use_io.h"
+#include "cli/volumes/volume_io.h"
 #include "cli/volumes/volumes.h"
 
 #define DELETED     "/paddock/volumes/deleted"

@@ -1,8 +1,7 @@
 /* paddock volume use and paddock volume start-empty. */
-#include "cli/volumes/use_io.h"
-
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/archive_io.h"
+#include "cli/volumes/volume_io.h"
 
 int volume_choose_data(struct remote *r, const char *target, json_t *body, json_t **answer)
 {

@@ -1,4 +1,6 @@
 /* paddock volume list and paddock volume rm. */
+#include "cli/volumes/volume_io.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,8 +10,6 @@
 #include "cli/table.h"
 #include "cli/tasks/members.h"
 #include "cli/tasks/task_io.h"
-#include "cli/volumes/deleted_io.h"
-#include "cli/volumes/list_io.h"
 #include "cli/volumes/loss_io.h"
 #include "cli/volumes/volumes.h"
 
