@@ -21,6 +21,16 @@ void adapt_add_label(const struct adapted_service *s, json_t *label)
 	add_parameter(s, "label", label);
 }
 
+void adapt_append_once(json_t *list, json_t *item)
+{
+	json_auto_t *taken = item;
+
+	DOC_EACH (each, list)
+		if (json_equal(each.at, taken))
+			return;
+	json_array_append(list, taken);
+}
+
 static void add_default(const struct adapted_service *s, const char *key, const char *value)
 {
 	if (doc_find(value_at(s->docker, "parameters"), "key", key) == NULL)
@@ -98,13 +108,13 @@ bool adapt_is_replicated(const json_t *app)
 static void name_host(const struct adapted_service *s)
 {
 	const char *name = strrchr(value_str(s->definition, "id"), '/') + 1;
-	bool is_replicated = adapt_is_replicated(s->definition);
 	const json_t *network = json_array_get(value_at(s->definition, "networks"), 0);
 
-	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX &&
-	    (!adapt_is_replicated(s->definition) || adapt_has_volumes(s->definition)))
+	if (adapt_is_replicated(s->definition) && !adapt_has_volumes(s->definition))
+		return;
+	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX)
 		add_default(s, "hostname", name);
-	if ((is_replicated && !adapt_has_volumes(s->definition)) || network == NULL)
+	if (network == NULL)
 		return;
 	/* A program can listen at these names, which it could not at the service's virtual address. */
 	adapt_add_label(s, json_sprintf(CONTAINER_LABEL_OWN_NAME "%s", name));
@@ -147,8 +157,7 @@ static json_t *find_neighbours(const struct adapted_service *s)
 	json_t *member;
 
 	json_object_foreach (s->release->members, path, member) {
-		const json_t *keys = json_object_get(value_at(s->release->model, "services"),
-						     value_str(member, "service"));
+		const json_t *keys = release_keys_of(s->release, member);
 
 		if (service_shares_network(s->keys, keys))
 			json_array_append_new(paths, json_string(path));
@@ -232,11 +241,11 @@ static void complete_policy(const struct adapted_service *s)
 
 /* ---- the release ---- */
 
-static void complete(const struct adapted_service *s, const char *name)
+static void complete(const struct adapted_service *s)
 {
 	complete_policy(s);
 	if (!s->is_job)
-		adapt_start(s, name);
+		adapt_start(s);
 	json_object_set_new(value_at(s->definition, "labels"), COMPOSE_LABEL,
 			    json_string(COMPOSE_LABEL_VALUE));
 	/* The scheduler would restart a service whose empty list of files has become none. */
@@ -278,9 +287,7 @@ void adapt_release(struct release *r, struct project *p, const struct adapt_inpu
 					       .release = r,
 					       .in = in,
 					       .member = member,
-					       .keys = json_object_get(
-						       value_at(r->model, "services"),
-						       value_str(member, "service")),
+					       .keys = release_keys_of(r, member),
 					       .earlier = json_object_get(earlier, path),
 					       .definition = value_at(member, "definition"),
 					       .neighbours = neighbours,
@@ -289,11 +296,12 @@ void adapt_release(struct release *r, struct project *p, const struct adapt_inpu
 					NULL;
 		s->image = json_object_get(in->images, value_str(s->keys, "image"));
 		s->docker = value_at(s->definition, s->is_job ? "run.docker" : "container.docker");
+		s->volumes = value_at(s->definition,
+				      s->is_job ? "run.volumes" : "container.volumes");
 		standard_devices_remove(s++);
 	}
 	adapt_add_volumes(all, (size_t)(s - all));
-	s = all;
-	json_object_foreach (r->members, path, member)
-		complete(s++, value_str(member, "service"));
+	for (size_t i = 0; i < json_object_size(r->members); i++)
+		complete(&all[i]);
 	free(all);
 }

@@ -36,16 +36,18 @@ struct adapted_service {
 	const json_t *keys;    /* as in the Compose file */
 	const json_t *image;   /* NULL if it is not known */
 	const json_t *earlier; /* the cluster's app that it replaces, or NULL */
-	json_t *member, *definition, *docker;
+	json_t *member, *definition;
+	json_t *docker, *volumes; /* within the definition */
 	json_t *neighbours; /* shared by all services: the names of some networks -> who is on them */
 	bool is_job;
 	bool is_awaited_healthy; /* by another service */
 };
 
 void adapt_add_label(const struct adapted_service *s, json_t *label); /* takes it */
+void adapt_append_once(json_t *list, json_t *item);                   /* takes the item */
 bool adapt_is_replicated(const json_t *app);
 /* Completes an app's health check, and says whether it may end. */
-void adapt_start(const struct adapted_service *s, const char *name);
+void adapt_start(const struct adapted_service *s);
 /* The members that this one needs must be complete. */
 void adapt_loosen_dependencies(const struct adapted_service *s);
 /* If the parameters of a definition's `docker` add only default capabilities, this replaces them by parameters that

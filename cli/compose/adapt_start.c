@@ -25,7 +25,7 @@ static json_t *check_of(const json_t *definition)
 /* ---- checks ---- */
 
 /* Docker sends traffic to an unhealthy container, so the image's check counts only where the file relies on it. */
-static void add_image_check(const struct adapted_service *s, const char *name)
+static void add_image_check(const struct adapted_service *s)
 {
 	json_t *own = value_at(s->keys, "healthcheck");
 	json_auto_t *check = json_copy(value_at(s->image, "healthcheck"));
@@ -36,14 +36,13 @@ static void add_image_check(const struct adapted_service *s, const char *name)
 	if (!json_is_string(json_array_get(value_at(check, "test"), 0))) {
 		project_note(s->project, keys_place(s->keys, "healthcheck"),
 			     "no command checks the health of %s, because %s: add healthcheck.test",
-			     name,
+			     value_str(s->member, "service"),
 			     s->image != NULL ? "its image has no HEALTHCHECK"
 					      : "the image's HEALTHCHECK is not read");
 		return;
 	}
 	json_object_update(check, own);
-	json_object_set_new(s->definition, "healthChecks",
-			    json_pack("[o]", service_command_check(check)));
+	service_set_command_check(s->definition, check);
 }
 
 static void add_port(json_t *ports, json_int_t number)
@@ -120,10 +119,7 @@ static void complete_port_check(const struct adapted_service *s)
 	adapt_add_label(s, json_string(pk_buf_str(&label)));
 	if (check != NULL)
 		return;
-	int first = (int)json_integer_value(json_array_get(ports, 0));
-
-	json_object_set_new(s->definition, "healthChecks",
-			    json_pack("[o]", service_port_check(first)));
+	service_set_port_check(s->definition, (int)json_integer_value(json_array_get(ports, 0)));
 	adapt_add_label(s, json_sprintf(CONTAINER_LABEL_PORTS_WAIT "%d",
 					has_own_command(s->keys) ? OWN_COMMAND_S : IMAGE_PORT_S));
 }
@@ -158,11 +154,11 @@ static void add_restart_policy(const struct adapted_service *s)
 			     can_end ? "fails" : "ends");
 }
 
-void adapt_start(const struct adapted_service *s, const char *name)
+void adapt_start(const struct adapted_service *s)
 {
 	add_restart_policy(s);
 	follow_exposed_port(s);
-	add_image_check(s, name);
+	add_image_check(s);
 	complete_port_check(s);
 	json_t *check = check_of(s->definition);
 
@@ -187,12 +183,6 @@ static bool needs_only_start(const struct adapted_service *s, const json_t *othe
 	       value_is(check_of(value_at(other, "definition")), "protocol", "COMMAND");
 }
 
-static void add_once(json_t *list, json_t *path)
-{
-	if (!value_lists(list, json_string_value(path)))
-		json_array_append(list, path);
-}
-
 void adapt_loosen_dependencies(const struct adapted_service *s)
 {
 	json_t *member = s->member;
@@ -203,12 +193,13 @@ void adapt_loosen_dependencies(const struct adapted_service *s)
 						      json_string_value(path.at));
 
 		if (!needs_only_start(s, other)) {
-			add_once(awaited, path.at);
+			adapt_append_once(awaited, json_incref(path.at));
 			continue;
 		}
-		add_once(value_ensure(member, "started", json_array()), path.at);
+		adapt_append_once(value_ensure(member, "started", json_array()),
+				  json_incref(path.at));
 		DOC_EACH (inherited, value_at(other, "definition.dependencies"))
-			add_once(awaited, inherited.at);
+			adapt_append_once(awaited, json_incref(inherited.at));
 	}
 	if (!s->is_job && value_at(member, "started") != NULL)
 		json_object_set(s->definition, "dependencies", awaited);

@@ -3,14 +3,9 @@
 #include "cli/compose/service.h"
 #include "cli/compose/volume_plan.h"
 
-static json_t *volumes_of(const json_t *app)
-{
-	return value_at(app, "container.volumes");
-}
-
 bool adapt_has_volumes(const json_t *app)
 {
-	DOC_EACH (volume, volumes_of(app))
+	DOC_EACH (volume, value_at(app, "container.volumes"))
 		if (value_at(volume.at, "persistent") != NULL)
 			return true;
 	return false;
@@ -27,21 +22,23 @@ static void add_path(json_t *set, const char *text)
 	value_set_add(set, clean);
 }
 
-static void add_image_paths(json_t *set, const struct adapted_service *s)
+/* Returns the owned set of the image's volumes and the `wanted` paths, without those that are `covered` or are files of
+ * the definition. */
+static json_t *uncovered_paths(const struct adapted_service *s, const json_t *definition,
+			       json_t *wanted, json_t *covered)
 {
-	DOC_EACH (each, value_at(s->image, "volumes"))
-		add_path(set, json_is_string(each.at) ? json_string_value(each.at) : "/");
-}
-
-/* Removes the members of `other` from the set, and returns it. */
-static json_t *without(json_t *set, json_t *other)
-{
+	json_t *paths = json_object(), *ignored;
 	const char *path;
-	json_t *ignored;
 
-	json_object_foreach (other, path, ignored)
-		json_object_del(set, path);
-	return set;
+	DOC_EACH (each, value_at(s->image, "volumes"))
+		add_path(paths, json_is_string(each.at) ? json_string_value(each.at) : "/");
+	json_object_update(paths, wanted);
+	add_path(covered, "/");
+	DOC_EACH (file, value_at(definition, "files"))
+		add_path(covered, value_str(file.at, "path"));
+	json_object_foreach (covered, path, ignored)
+		json_object_del(paths, path);
+	return paths;
 }
 
 static bool keeps_unnamed(const struct adapted_service *s)
@@ -52,10 +49,8 @@ static bool keeps_unnamed(const struct adapted_service *s)
 /* Returns the owned set of the paths at which Docker would make a volume without a name. */
 static json_t *unnamed_paths(const struct adapted_service *s)
 {
-	json_auto_t *covered = json_pack("{sb}", "/", true);
-	json_t *paths = json_object();
+	json_auto_t *paths = json_object(), *covered = json_object();
 
-	add_image_paths(paths, s);
 	DOC_EACH (mount, value_at(s->keys, "volumes")) {
 		bool lacks_name = *value_str(mount.at, "source") == '\0' &&
 				  !value_is(mount.at, "type", "tmpfs");
@@ -64,9 +59,7 @@ static json_t *unnamed_paths(const struct adapted_service *s)
 	}
 	DOC_EACH (each, value_at(s->keys, "tmpfs"))
 		add_path(covered, json_string_value(each.at));
-	DOC_EACH (file, value_at(s->definition, "files"))
-		add_path(covered, value_str(file.at, "path"));
-	return without(paths, covered);
+	return uncovered_paths(s, s->definition, paths, covered);
 }
 
 void adapt_remove_temporary(const struct adapted_service *s, const char *path)
@@ -97,10 +90,8 @@ static bool was_inspected(const struct adapted_service *s)
 /* Returns the owned set of the paths at which the running instances have volumes that end with them. */
 static json_t *temporary_paths(const struct adapted_service *s)
 {
-	json_auto_t *covered = json_pack("{sb}", "/", true);
-	json_t *paths = json_object();
+	json_auto_t *paths = json_object(), *covered = json_object();
 
-	add_image_paths(paths, s);
 	DOC_EACH (each, value_at(s->earlier, "container.docker.parameters")) {
 		const char *value = value_str(each.at, "value"), *target = strchr(value, ':');
 
@@ -110,14 +101,12 @@ static json_t *temporary_paths(const struct adapted_service *s)
 		else if (value_is(each.at, "key", "tmpfs"))
 			add_path(covered, value);
 	}
-	DOC_EACH (volume, volumes_of(s->earlier))
+	DOC_EACH (volume, value_at(s->earlier, "container.volumes"))
 		if (value_at(volume.at, "persistent") == NULL)
 			add_path(covered, value_str(volume.at, "containerPath"));
 		else
 			add_path(covered, value_str(volume.at, "mountPath"));
-	DOC_EACH (file, value_at(s->earlier, "files"))
-		add_path(covered, value_str(file.at, "path"));
-	return without(paths, covered);
+	return uncovered_paths(s, s->earlier, paths, covered);
 }
 
 static void check_temporary(const struct adapted_service *s)

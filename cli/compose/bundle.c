@@ -27,31 +27,22 @@ static int add_entry(struct bundle *b, json_t *entry)
 		       : PK_ELIMIT;
 }
 
-static json_t *entry_of(const char *target, struct pk_buf *content)
-{
-	json_t *entry = json_pack("{so}", "path", value_string(target));
-	pk_buf_auto_t encoded = PK_BUF_INIT;
-
-	if (strlen(pk_buf_str(content)) == content->len &&
-	    json_object_set_new(entry, "content", json_string(pk_buf_str(content))) == 0)
-		return entry;
-	pk_base64_encode(pk_buf_bytes(content), &encoded);
-	json_object_set_new(entry, "base64", json_string(pk_buf_str(&encoded)));
-	return entry;
-}
-
 static int add_file(struct bundle *b, const char *path, const char *target, bool is_program)
 {
-	pk_buf_auto_t content = PK_BUF_INIT;
+	pk_buf_auto_t content = PK_BUF_INIT, encoded = PK_BUF_INIT;
 	int rc = b->project->options->disk->load(path, TASK_FILES_BYTES_MAX, &content, &b->err);
 
-	if (rc == 0) {
-		json_t *entry = entry_of(target, &content);
+	if (rc != 0)
+		return rc;
+	json_t *entry = json_pack("{so}", "path", value_string(target));
 
-		json_object_set_new(entry, "executable", is_program ? json_true() : NULL);
-		rc = add_entry(b, entry);
+	if (strlen(pk_buf_str(&content)) != content.len ||
+	    json_object_set_new(entry, "content", json_string(pk_buf_str(&content))) != 0) {
+		pk_base64_encode(pk_buf_bytes(&content), &encoded);
+		json_object_set_new(entry, "base64", json_string(pk_buf_str(&encoded)));
 	}
-	return rc;
+	json_object_set_new(entry, "executable", is_program ? json_true() : NULL);
+	return add_entry(b, entry);
 }
 
 static int add_path(struct bundle *b, const char *path, const char *target, bool is_top)

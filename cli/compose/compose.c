@@ -80,11 +80,10 @@ static json_t *extended(struct source *s, const json_t *file, const char *name, 
 
 static json_t *extended_from_file(struct project *p, const json_t *extends, int depth)
 {
+	pk_text_auto_t *directory = project_path(value_text(extends, "file"), "..");
 	struct source other;
 
-	source_init(&other, p, keys_place(extends, "file"), value_text(extends, "file"));
-	free(other.directory);
-	other.directory = project_path(other.path, "..");
+	source_init(&other, p, keys_place(extends, "file"), value_text(extends, "file"), directory);
 	json_auto_t *file = read_file(&other);
 	json_t *service = extended(&other, file, value_str(extends, "service"), depth);
 	source_release(&other);
@@ -201,9 +200,7 @@ static void read_inclusion(struct project *p, const json_t *inclusion, json_t *m
 				     project_relative(p, json_string_value(path.at)));
 			continue;
 		}
-		source_init(&file, p, place, json_string_value(path.at));
-		free(file.directory);
-		file.directory = pk_strdup(directory);
+		source_init(&file, p, place, json_string_value(path.at), directory);
 		merge_file(&file, model, seen);
 		source_release(&file);
 	}
@@ -279,12 +276,6 @@ static void fold_files(struct project *p, json_t *service, const char *files_key
 	json_object_update(pairs, value_at(service, key));
 	json_object_set_new(service, key, pairs);
 	json_object_del(service, files_key);
-}
-
-static void settle_environment(struct project *p, json_t *service)
-{
-	fold_files(p, service, "env_file", "environment");
-	project_count_value(p, value_at(service, "environment"));
 }
 
 static void settle_dependencies(struct project *p, const json_t *services, json_t *service)
@@ -381,7 +372,8 @@ json_t *compose_read(struct project *p, struct source *files, size_t count)
 	apply_profiles(p, services);
 	inherit_variables(p, services);
 	json_object_foreach (services, ignored, service) {
-		settle_environment(p, service);
+		fold_files(p, service, "env_file", "environment");
+		project_count_value(p, value_at(service, "environment"));
 		fold_files(p, service, "label_file", "labels");
 		settle_dependencies(p, services, service);
 		if (value_count(service, "networks") == 0 &&

@@ -17,13 +17,9 @@ static bool is_below(const char *path, const char *group)
 /* Returns owned. A job's id may begin with the project's name. */
 static char *job_path_of(const struct release *r, const char *group, const char *id)
 {
-	char *whole = pk_asprintf("/%s", id);
+	pk_text_auto_t *whole = release_replace_char(pk_asprintf("/%s", id), '.', '/');
 
-	for (char *dot = whole; (dot = strchr(dot, '.')) != NULL;)
-		*dot = '/';
-	char *path = project_path(group, whole + !is_below(whole, r->group));
-	free(whole);
-	return path;
+	return project_path(group, whole + !is_below(whole, r->group));
 }
 
 /* Replaces each entry {path, from} of the member `files` by what the project has at `from`. */

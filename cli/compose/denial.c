@@ -75,9 +75,6 @@ struct denial denial_locate(const struct release *r, const char *sentence)
 
 	json_object_foreach (r->members, path, member)
 		if (says(spaced, "", path) || says(spaced, "", value_str(member, "definition.id")))
-			found = locate_in_service(member,
-						  json_object_get(value_at(r->model, "services"),
-								  value_str(member, "service")),
-						  spaced);
+			found = locate_in_service(member, release_keys_of(r, member), spaced);
 	return found;
 }

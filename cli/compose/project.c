@@ -119,7 +119,8 @@ const char *project_relative(const struct project *p, const char *path)
 
 char *project_path(const char *directory, const char *path)
 {
-	char *joined = pk_asprintf("%s/%s", *path == '/' ? "" : directory, path), *rest = joined;
+	pk_text_auto_t *joined = pk_asprintf("%s/%s", *path == '/' ? "" : directory, path);
+	char *rest = joined;
 	pk_buf_auto_t clean = PK_BUF_INIT;
 
 	for (const char *part; (part = strsep(&rest, "/")) != NULL;) {
@@ -130,7 +131,5 @@ char *project_path(const char *directory, const char *path)
 			pk_buf_printf(&clean, "/%s", part);
 		}
 	}
-	char *result = pk_strdup(clean.len > 0 ? pk_buf_str(&clean) : "/");
-	free(joined);
-	return result;
+	return pk_strdup(clean.len > 0 ? pk_buf_str(&clean) : "/");
 }

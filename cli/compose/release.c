@@ -20,15 +20,18 @@ char *release_id_of(const char *name)
 	return id;
 }
 
+char *release_replace_char(char *text, char from, char to)
+{
+	for (char *at = text; (at = strchr(at, from)) != NULL;)
+		*at = to;
+	return text;
+}
+
 json_t *release_job_id(const char *path)
 {
-	char *id = pk_strdup(path + (*path == '/'));
+	pk_text_auto_t *id = release_replace_char(pk_strdup(path + (*path == '/')), '/', '.');
 
-	for (char *slash = id; (slash = strchr(slash, '/')) != NULL;)
-		*slash = '.';
-	json_t *result = value_string(id);
-	free(id);
-	return result;
+	return value_string(id);
 }
 
 void release_name(struct release *r, struct project *p, const char *name)
@@ -109,6 +112,11 @@ json_t *release_render(const struct release *r)
 			value_ensure(group, "fill", json_array()),
 			json_pack("{ss sO}", "id", path, "slots", value_at(member, "slots")));
 	return group;
+}
+
+json_t *release_keys_of(const struct release *r, const json_t *member)
+{
+	return json_object_get(value_at(r->model, "services"), value_str(member, "service"));
 }
 
 bool release_has_pinned(const struct release *r)
@@ -251,12 +259,12 @@ static void translate(struct release *r, struct project *p, const struct pk_strs
 	struct source *files = pk_alloc((paths->count + 1) * sizeof(*files));
 
 	for (size_t i = 0; i < paths->count; i++) {
-		source_init(&files[i], p, "", paths->items[i]);
+		source_init(&files[i], p, "", paths->items[i], p->directory);
 		is_compose |= !was_searched &&
 			      json_object_get(files[i].document, "services") != NULL;
 	}
-	r->model = is_compose ? compose_read(p, files, paths->count) : NULL;
 	if (is_compose) {
+		r->model = compose_read(p, files, paths->count);
 		mount_forms_simplify(p, r->model);
 		release_from_compose(r, p, r->model);
 		fixed_addresses_judge(r, p);
@@ -275,8 +283,8 @@ void release_read(struct release *out, struct project *p)
 	*out = (struct release){ .members = json_object(),
 				 .volumes = json_object(),
 				 .imports = json_object(),
-				 .secrets = json_object() };
-	out->directory = value_string(p->directory);
+				 .secrets = json_object(),
+				 .directory = value_string(p->directory) };
 	variables_load(p);
 	add_paths(p->options->working_directory, &p->options->paths, &paths);
 	bool searches = paths.count == 0 ||

@@ -39,6 +39,8 @@ void release_read(struct release *out, struct project *p);
 void release_release(struct release *r);
 /* Returns owned: {id, apps, pods, jobs, volumes, migrations, fill}, without empty lists. */
 json_t *release_render(const struct release *r);
+/* Returns the member's service in `model`, or NULL for other definitions. */
+json_t *release_keys_of(const struct release *r, const json_t *member);
 bool release_has_pinned(const struct release *r);
 /* Holds the pinned members on this machine. */
 void release_pin(struct release *r, const char *host);
@@ -49,6 +51,7 @@ void release_pin(struct release *r, const char *host);
 void release_name(struct release *r, struct project *p, const char *name);
 /* Returns owned: the name in lower case, with one '-' for each run of other signs than letters and digits. */
 char *release_id_of(const char *name);
+char *release_replace_char(char *text, char from, char to); /* in place; returns `text` */
 json_t *release_job_id(const char *path); /* returns owned: "shop.report" for "/shop/report" */
 /* Takes the definition, and gives it its id and label. Returns the new member, borrowed. */
 json_t *release_add(struct release *r, struct project *p, const char *place, const char *kind,

@@ -60,8 +60,8 @@ void service_add_mounts(struct compose_service *s);
 
 /* service_scheduling.c: resources, instances, placement and checks. It is called last. */
 void service_add_scheduling(struct compose_service *s);
-/* Returns the owned health check for the long form of a `healthcheck` that has a test. */
-json_t *service_command_check(const json_t *check);
-json_t *service_port_check(int port); /* returns owned */
+/* Both set the app's only health check. `check` is the long form of a `healthcheck` that has a test. */
+void service_set_command_check(json_t *app, const json_t *check);
+void service_set_port_check(json_t *app, int port);
 
 #endif

@@ -28,13 +28,6 @@ static const char *mode_of(const json_t *mount)
 	return value_flag(mount, "read_only") ? "RO" : "RW";
 }
 
-/* Takes `path`, which is on the machine. */
-static void mount_path(struct compose_service *s, const json_t *mount, json_t *path)
-{
-	add_volume(s, json_pack("{ss so ss}", "containerPath", value_str(mount, "target"),
-				"hostPath", path, "mode", mode_of(mount)));
-}
-
 /* ---- volumes ---- */
 
 /* Returns owned. A directory has a slash, which a volume's name cannot have. */
@@ -143,7 +136,8 @@ static void add_host_path(struct compose_service *s, const json_t *mount)
 						   value_flag(mount, "read_only") ? "ro" : "rw",
 						   propagation));
 	else
-		mount_path(s, mount, json_string(path));
+		add_volume(s, json_pack("{ss ss ss}", "containerPath", value_str(mount, "target"),
+					"hostPath", path, "mode", mode_of(mount)));
 	if (strcmp(path, "/etc/localtime") == 0 || strcmp(path, "/etc/timezone") == 0)
 		return;
 	s->is_pinned = true;
@@ -375,23 +369,19 @@ static void add_project_path(struct compose_service *s, const json_t *mount)
 
 static void add_mount(struct compose_service *s, const json_t *mount)
 {
-	const char *source = value_str(mount, "source");
-	bool is_bind = value_is(mount, "type", "bind");
-
-	if (*value_str(mount, "target") != '/') {
+	if (*value_str(mount, "target") != '/')
 		SERVICE_PROBLEM(s, mount, "target",
 				"write the path in the container with a slash at its start");
-	} else if (value_is(mount, "type", "tmpfs")) {
+	else if (value_is(mount, "type", "tmpfs"))
 		add_tmpfs(s, mount);
-	} else if (is_of_project(s->all->project, mount)) {
+	else if (is_of_project(s->all->project, mount))
 		add_project_path(s, mount);
-	} else if (is_bind) {
+	else if (value_is(mount, "type", "bind"))
 		add_host_path(s, mount);
-	} else if (*source != '\0') {
+	else if (*value_str(mount, "source") != '\0')
 		add_named(s, mount);
-	} else {
+	else
 		service_add_parameter(s, "volume", json_string(value_str(mount, "target")));
-	}
 }
 
 /* ---- secrets and configs ---- */
@@ -416,9 +406,9 @@ static void load_content(struct compose_service *s, const json_t *declared, stru
 				"give file, environment or external: true");
 }
 
-/* Adds the secret to the app and to the release. Without `declared`, it must be in the cluster already. */
+/* Adds the secret to the release, and mounts it at `target`. Without `declared`, it must be in the cluster already. */
 static void use_secret(struct compose_service *s, const char *key, const char *name,
-		       const json_t *declared)
+		       const json_t *declared, const char *target)
 {
 	pk_text_auto_t *stored = declared == NULL && strchr(name, '/') != NULL
 					 ? pk_strdup(name)
@@ -439,6 +429,8 @@ static void use_secret(struct compose_service *s, const char *key, const char *n
 			    declared != NULL ? json_string(pk_buf_str(&encoded)) : json_null());
 	json_object_set_new(value_ensure(s->app, "secrets", json_object()), key,
 			    json_pack("{ss}", "source", source));
+	add_volume(s,
+		   json_pack("{ss ss ss}", "containerPath", target, "secret", key, "mode", "RO"));
 }
 
 static void add_grant(struct compose_service *s, const json_t *grant, bool is_secret)
@@ -452,9 +444,7 @@ static void add_grant(struct compose_service *s, const json_t *grant, bool is_se
 
 	if (is_secret || value_flag(declared, "external")) {
 		use_secret(s, name, value_text_or(declared, "name", name),
-			   value_flag(declared, "external") ? NULL : declared);
-		add_volume(s, json_pack("{ss ss ss}", "containerPath", target, "secret", name,
-					"mode", "RO"));
+			   value_flag(declared, "external") ? NULL : declared, target);
 	} else if (value_at(declared, "file") != NULL) {
 		bundle_add(s->all->project, keys_place(declared, "file"),
 			   value_str(declared, "file"), target, files_of(s));
@@ -477,9 +467,7 @@ static void add_as_secret(struct compose_service *s, const json_t *file)
 	pk_text_auto_t *name = pk_asprintf("key-%s",
 					   pk_hex_text(pk_bytes(sum, KEY_NAME_BYTES), hex));
 
-	use_secret(s, name, name, declared);
-	add_volume(s, json_pack("{ss ss ss}", "containerPath", value_str(file, "path"), "secret",
-				name, "mode", "RO"));
+	use_secret(s, name, name, declared, value_str(file, "path"));
 	SERVICE_NOTE(s, s->keys, "volumes", "%s holds a private key, so it becomes the secret %s",
 		     value_str(file, "path"), name);
 }

@@ -112,6 +112,7 @@ static void add_constraint(struct compose_service *s, const char *text)
 
 static void add_instances(struct compose_service *s)
 {
+	const char *order = value_text(s->keys, "deploy.update_config.order");
 	json_t *autoscale = json_copy(value_at(s->keys, "x-paddock.autoscale"));
 	json_t *most = keys_text(value_at(s->keys, "deploy.placement.max_replicas_per_node"));
 
@@ -126,16 +127,14 @@ static void add_instances(struct compose_service *s)
 		json_object_set_new(s->app, "everyMachine", json_true());
 		s->is_pinned = false;
 	}
-	if (strcmp(value_text_or(s->keys, "deploy.update_config.order",
-				 s->stops_first ? "stop-first" : ""),
-		   "stop-first") == 0)
+	if (order != NULL ? strcmp(order, "stop-first") == 0 : s->stops_first)
 		json_object_set_new(
 			s->app, "upgradeStrategy",
 			json_pack("{si si}", "minimumHealthCapacity", 0, "maximumOverCapacity", 0));
 }
 
 /* Docker counts failures only after the start period, and makes its first check after one interval. */
-json_t *service_command_check(const json_t *check)
+void service_set_command_check(json_t *app, const json_t *check)
 {
 	json_auto_t *words = json_copy(value_at(check, "test"));
 	bool is_shell = strcmp(json_string_value(json_array_get(words, 0)), "CMD-SHELL") == 0;
@@ -144,19 +143,22 @@ json_t *service_command_check(const json_t *check)
 							     : CHECK_RETRIES;
 
 	json_array_remove(words, 0);
-	return json_pack("{ss s{sO*} sI sI sI sI si}", "protocol", "COMMAND", "command",
-			 is_shell ? "value" : "argv", is_shell ? json_array_get(words, 0) : words,
-			 "intervalSeconds", interval, "timeoutSeconds",
-			 seconds_at(check, "timeout", CHECK_S), "gracePeriodSeconds",
-			 seconds_at(check, "start_period", 0) + interval, "maxConsecutiveFailures",
-			 retries, "delaySeconds", 0);
+	json_t *checks = json_pack("[{ss s{sO*} sI sI sI sI si}]", "protocol", "COMMAND", "command",
+				   is_shell ? "value" : "argv",
+				   is_shell ? json_array_get(words, 0) : words, "intervalSeconds",
+				   interval, "timeoutSeconds",
+				   seconds_at(check, "timeout", CHECK_S), "gracePeriodSeconds",
+				   seconds_at(check, "start_period", 0) + interval,
+				   "maxConsecutiveFailures", retries, "delaySeconds", 0);
+	json_object_set_new(app, "healthChecks", checks);
 }
 
-json_t *service_port_check(int port)
+void service_set_port_check(json_t *app, int port)
 {
-	return json_pack("{ss si si si si}", "protocol", "MESOS_TCP", "port", port,
-			 "intervalSeconds", PORT_CHECK_S, "maxConsecutiveFailures", 0,
-			 "delaySeconds", 0);
+	json_object_set_new(app, "healthChecks",
+			    json_pack("[{ss si si si si}]", "protocol", "MESOS_TCP", "port", port,
+				      "intervalSeconds", PORT_CHECK_S, "maxConsecutiveFailures", 0,
+				      "delaySeconds", 0));
 }
 
 /* Without any check, a new instance would get requests before it listens. The check of a port kills nothing. */
@@ -169,11 +171,9 @@ static void add_check(struct compose_service *s)
 	if (value_flag(check, "disable") || (kind != NULL && strcmp(kind, "NONE") == 0))
 		return;
 	if (kind != NULL)
-		json_object_set_new(s->app, "healthChecks",
-				    json_pack("[o]", service_command_check(check)));
+		service_set_command_check(s->app, check);
 	else if (port != 0)
-		json_object_set_new(s->app, "healthChecks",
-				    json_pack("[o]", service_port_check(port)));
+		service_set_port_check(s->app, port);
 }
 
 void service_add_scheduling(struct compose_service *s)

@@ -4,23 +4,22 @@
 
 #define POSITION_SHOWN_MAX 200
 
-void source_init(struct source *s, struct project *p, const char *place, const char *path)
+void source_init(struct source *s, struct project *p, const char *place, const char *path,
+		 const char *directory)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 
 	*s = (struct source){ .project = p,
 			      .path = pk_strdup(path),
-			      .directory = pk_strdup(p->directory),
+			      .directory = pk_strdup(directory),
 			      .marks = { json_object(), json_object() } };
 	if (project_load(p, place, path, &text))
 		s->document = yaml_doc_parse_marked(pk_buf_bytes(&text), &s->marks, &err);
 	if (err.code != 0)
 		project_problem(p, project_relative(p, path), "%s", err.text);
-	if (!project_count_value(p, s->document)) {
-		json_decref(s->document);
-		s->document = NULL;
-	}
+	if (!project_count_value(p, s->document))
+		json_decrefp(&s->document);
 }
 
 void source_release(struct source *s)

@@ -16,7 +16,8 @@ struct source {
 };
 
 /* Reads the file, or adds a problem at `place`. Release the source in any case. */
-void source_init(struct source *s, struct project *p, const char *place, const char *path);
+void source_init(struct source *s, struct project *p, const char *place, const char *path,
+		 const char *directory);
 void source_release(struct source *s);
 
 /* Both move the position to a member, and return the mark for source_leave. */

@@ -25,19 +25,18 @@ static bool is_standard(const json_t *volume)
 
 void standard_devices_remove(const struct adapted_service *s)
 {
-	json_t *volumes = value_at(s->definition, s->is_job ? "run.volumes" : "container.volumes");
 	json_int_t removed = 0;
 
-	for (size_t i = json_array_size(volumes); i-- > 0;) {
-		const char *target = value_str(json_array_get(volumes, i), "containerPath");
+	for (size_t i = json_array_size(s->volumes); i-- > 0;) {
+		const char *target = value_str(json_array_get(s->volumes, i), "containerPath");
 
-		if (!is_standard(json_array_get(volumes, i)))
+		if (!is_standard(json_array_get(s->volumes, i)))
 			continue;
 		project_note(s->project,
 			     keys_place(doc_find(value_at(s->keys, "volumes"), "target", target),
 					"source"),
 			     "this mount has no effect: the container has its own %s", target);
-		json_array_remove(volumes, i);
+		json_array_remove(s->volumes, i);
 		removed++;
 	}
 	if (removed == value_int(s->member, "host_uses") && s->release->machine == NULL)

@@ -144,26 +144,10 @@ static void add_volume(struct component *c, struct planned_mount *m)
 
 /* ---- definitions ---- */
 
-static json_t *volumes_of(const struct adapted_service *s)
-{
-	return value_at(s->definition, s->is_job ? "run.volumes" : "container.volumes");
-}
-
-/* Takes the item. */
-static void append_once(json_t *list, json_t *item)
-{
-	json_auto_t *taken = item;
-
-	DOC_EACH (each, list)
-		if (json_equal(each.at, taken))
-			return;
-	json_array_append(list, taken);
-}
-
 static void add_parameter(const struct adapted_service *s, const char *key, json_t *value)
 {
-	append_once(value_at(s->docker, "parameters"),
-		    json_pack("{ss so}", "key", key, "value", value));
+	adapt_append_once(value_at(s->docker, "parameters"),
+			  json_pack("{ss so}", "key", key, "value", value));
 }
 
 /* Enters the volume in its holder. Returns false if it was there already. `path` may be NULL. */
@@ -188,7 +172,7 @@ static bool declare(const struct planned_volume *v, const char *path)
 
 static void mount_from_sandbox(const struct planned_mount *m, const char *directory)
 {
-	json_array_append_new(volumes_of(m->service),
+	json_array_append_new(m->service->volumes,
 			      json_pack("{ss s s+++ ss}", "containerPath", m->target, "hostPath",
 					directory, m->volume->name, *m->subpath != '\0' ? "/" : "",
 					m->subpath, "mode", m->is_read_only ? "RO" : "RW"));
@@ -209,11 +193,11 @@ static void pass_placement(const struct adapted_service *s, json_t *volume)
 
 	DOC_EACH (each, value_at(s->definition, "constraints"))
 		if (!value_lists(each.at, "MAX_PER"))
-			append_once(constraints, json_incref(each.at));
+			adapt_append_once(constraints, json_incref(each.at));
 	DOC_EACH (each, value_at(s->definition, "run.placement.constraints"))
-		append_once(constraints,
-			    json_pack("[OOO]", value_at(each.at, "attribute"),
-				      value_at(each.at, "operator"), value_at(each.at, "value")));
+		adapt_append_once(constraints, json_pack("[OOO]", value_at(each.at, "attribute"),
+							 value_at(each.at, "operator"),
+							 value_at(each.at, "value")));
 	if (value_flag(s->member, "pinned"))
 		json_object_set_new(volume, "pinned", json_true());
 }

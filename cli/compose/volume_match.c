@@ -9,10 +9,8 @@ const char *volume_plan_name(struct volume_plan *plan, const char *prefix, const
 	pk_text_auto_t *id = release_id_of(text),
 		       *name = pk_asprintf("%s%.*s", prefix, NAME_BYTES_MAX, id);
 	size_t len = strlen(name);
-	const char *kept = pk_arena_text(&plan->arena,
-					 pk_bytes(name, len - (len > 0 && name[len - 1] == '-')));
 
-	return kept;
+	return pk_arena_text(&plan->arena, pk_bytes(name, len - (len > 0 && name[len - 1] == '-')));
 }
 
 static const char *shared_unnamed(struct volume_plan *plan, const struct planned_mount *m)
@@ -20,9 +18,8 @@ static const char *shared_unnamed(struct volume_plan *plan, const struct planned
 	pk_text_auto_t *prefix = pk_asprintf(
 		"%s-",
 		volume_plan_name(plan, UNNAMED_PREFIX, value_str(m->service->member, "service")));
-	const char *name = volume_plan_name(plan, prefix, m->target);
 
-	return name;
+	return volume_plan_name(plan, prefix, m->target);
 }
 
 const char *volume_plan_shared_name(struct volume_plan *plan, const struct planned_mount *m)
@@ -38,15 +35,6 @@ struct planned_set *volume_plan_find_set(const struct volume_plan *plan, const c
 	PLAN_EACH (set, plan, sets)
 		if (strcmp(set->name, name) == 0)
 			return set;
-	return NULL;
-}
-
-struct planned_volume *volume_plan_find(const struct volume_plan *plan,
-					const struct planned_set *set, const char *name)
-{
-	PLAN_EACH (v, plan, volumes)
-		if (v->set == set && strcmp(v->name, name) == 0)
-			return v;
 	return NULL;
 }
 
@@ -100,13 +88,15 @@ static struct planned_set *add_present(struct volume_plan *plan, const char *set
 		set = &plan->sets[plan->sets_count++];
 		*set = (struct planned_set){ .name = last, .owner = owner };
 	}
-	if (volume_plan_find(plan, set, name) == NULL)
-		plan->volumes[plan->volumes_count++] = (struct planned_volume){
-			.name = name,
-			.source = value_text(disk, "source"),
-			.set = set,
-			.size_mib = value_int(disk, "size")
-		};
+	PLAN_EACH (v, plan, volumes)
+		if (v->set == set && strcmp(v->name, name) == 0)
+			return set;
+	plan->volumes[plan->volumes_count++] = (struct planned_volume){
+		.name = name,
+		.source = value_text(disk, "source"),
+		.set = set,
+		.size_mib = value_int(disk, "size")
+	};
 	return set;
 }
 

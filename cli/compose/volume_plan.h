@@ -70,8 +70,6 @@ const char *volume_plan_name(struct volume_plan *plan, const char *prefix, const
 /* Returns the name for a mount's new volume in a shared set, where other services have volumes too. */
 const char *volume_plan_shared_name(struct volume_plan *plan, const struct planned_mount *m);
 struct planned_set *volume_plan_find_set(const struct volume_plan *plan, const char *name);
-struct planned_volume *volume_plan_find(const struct volume_plan *plan,
-					const struct planned_set *set, const char *name);
 bool volume_plan_same_source(const struct planned_mount *a, const struct planned_mount *b);
 /* Gives the volume to the mount, and to all others with its source. */
 void volume_plan_give(struct volume_plan *plan, struct planned_mount *m, struct planned_volume *v);
