@@ -14,7 +14,6 @@
 #include "cli/machines/machine_io.h"
 #include "cli/tasks/scalars.h"
 #include "cli/volumes/loss_io.h"
-#include "net/http/relay.h"
 
 #define INSTANCES_MAX 1000000
 
@@ -32,7 +31,7 @@ static void report(const json_t *deployment, const char *subject, const char *do
 		cli_say("%s %s", subject, done);
 }
 
-static int follow(struct remote *r, const struct app_wait *w, const char *subject, const char *done)
+int app_follow(struct remote *r, const struct app_wait *w, const char *subject, const char *done)
 {
 	const struct cli_settings *set = &r->cli->set;
 	json_auto_t *deployment = NULL;
@@ -56,21 +55,25 @@ static int follow(struct remote *r, const struct app_wait *w, const char *subjec
 	return rc;
 }
 
-int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
-	       app_watch_f *watch, void *owner)
-{
-	return follow(r, &(struct app_wait){ .deployment = id, .watch = watch, .owner = owner },
-		      subject, done);
-}
-
 /* ---- sending a change ---- */
 
 struct change {
 	const char *method;
 	char *target;               /* taken */
-	json_t *body;               /* taken; may be NULL */
+	const json_t *body;         /* may be NULL */
 	const char *subject, *done; /* "/web", "is scaled" */
+	app_watch_f *watch;         /* may be NULL; its owner is the id of the deployment */
+	/* NULL, or an array of the ids whose definitions the change replaces. Such a change also replaces a deployment in
+	 * which they fail. */
+	const json_t *defined;
 };
+
+int app_refuse_busy(struct remote *r, const char *subject)
+{
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "%s is being deployed: wait, or replace that deployment with --force",
+			  subject);
+}
 
 static const char *kind_of(const json_t *definition)
 {
@@ -128,52 +131,29 @@ static int check_group(struct remote *r, const json_t *group)
 	return rc;
 }
 
-/*
- * `watch` may be NULL; its owner is the id of the deployment. `defined` is NULL, or an array of the ids whose
- * definitions the change replaces. Such a change also replaces a deployment in which they fail.
- */
-static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
-			const json_t *defined)
+static int send_change(struct remote *r, struct change c)
 {
-	struct request request = { .method = c.method, .target = c.target, .json = c.body };
-	json_t *answer = NULL;
+	pk_text_auto_t *target = c.target;
+	const struct request request = { .method = c.method, .target = target, .json = c.body };
+	json_auto_t *answer = NULL;
 	int rc = remote_scheduler(r, &request, &answer);
 
-	if (r->status == 409 && defined != NULL && app_corrects_failure(r, answer, defined)) {
-		/* The last parameter of change_target is force. */
-		char *forced = pk_asprintf("%.*s=true", (int)(strrchr(c.target, '=') - c.target),
-					   c.target);
-
+	if (r->status == 409 && c.defined != NULL && app_corrects_failure(r, answer, c.defined)) {
 		cli_note("this replaces a deployment that is failing");
-		request.target = forced;
-		json_decref(answer);
-		answer = NULL;
-		rc = remote_scheduler(r, &request, &answer);
-		free(forced);
+		json_decrefp(&answer);
+		/* The last parameter of change_target is force. */
+		rc = remote_send(r, remote_scheduler, request, &answer, "%.*s=true",
+				 (int)(strrchr(target, '=') - target), target);
 	}
 	pk_text_auto_t *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
 	doc_note_faults(answer);
 	app_note_kept(answer);
-	if (rc != 0 && value_count(answer, "deployments") > 0)
-		rc = pk_err_set(
-			&r->err, PK_ESTATE,
-			"%s is being deployed: wait, or replace that deployment with --force",
-			c.subject);
-	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
+	if (rc != 0)
+		return value_count(answer, "deployments") > 0 ? app_refuse_busy(r, c.subject) : rc;
+	if (strcmp(kind_of(c.body), "groups") == 0)
 		note_removals(r, id);
-	if (rc == 0)
-		machine_note_fixed_ports(c.body);
-	if (rc == 0)
-		rc = follow(r, &(struct app_wait){ id, defined, watch, id }, c.subject, c.done);
-	free(c.target);
-	json_decref(c.body);
-	json_decref(answer);
-	return rc;
-}
-
-static int send_change(struct remote *r, struct change c)
-{
-	return send_watched(r, c, NULL, NULL);
+	machine_note_fixed_ports(c.body);
+	return app_follow(r, &(struct app_wait){ id, c.defined, c.watch, id }, c.subject, c.done);
 }
 
 static char *change_target(const struct remote *r, const char *kind, const char *id,
@@ -186,17 +166,15 @@ static char *change_target(const struct remote *r, const char *kind, const char 
 }
 
 /* The app of the first argument. It is looked up first, for a PUT would create a mistyped one. */
-static int change_app(struct remote *r, const char *method, const char *rest, json_t *body,
+static int change_app(struct remote *r, const char *method, const char *rest, const json_t *body,
 		      const char *done)
 {
 	const char *id = r->cli->args.items[0];
-	int rc = app_get(r, id, "", NULL);
 
-	if (rc == 0)
-		return send_change(r, (struct change){ method, change_target(r, "apps", id, rest),
-						       body, id, done });
-	json_decref(body);
-	return rc;
+	if (app_get(r, id, "", NULL) != 0)
+		return r->err.code;
+	return send_change(r, (struct change){ method, change_target(r, "apps", id, rest), body, id,
+					       .done = done });
 }
 
 /* ---- the commands ---- */
@@ -205,12 +183,11 @@ static int change_app(struct remote *r, const char *method, const char *rest, js
 static int preview(struct remote *r, const json_t *definition)
 {
 	json_auto_t *answer = NULL;
-	int rc = app_scheduler_has(r, "keep_volumes");
+	int rc = app_require(r, "keep_volumes",
+			     "this scheduler cannot show a preview; Paddock's can");
 
-	if (rc <= 0)
-		return rc < 0 ? rc
-			      : pk_err_set(&r->err, PK_ESTATE,
-					   "this scheduler cannot show a preview; Paddock's can");
+	if (rc != 0)
+		return rc;
 	rc = app_ask(r, kind_of(definition), value_str(definition, "id"),
 		     (struct request){ .method = "PUT",
 				       .target = "?dryRun=true&definitions=true&partialUpdate="
@@ -246,12 +223,9 @@ int app_deploy(struct remote *r, json_t *definition, const char *done)
 		return preview(r, definition);
 	if (strcmp(kind, "groups") == 0 && check_group(r, definition) != 0)
 		return r->err.code;
-	return send_watched(
-		r,
-		(struct change){
-			"PUT", change_target(r, kind, id, "?partialUpdate=false&keepVolumes=true&"),
-			json_incref(definition), several ? "the list" : id, done },
-		NULL, ids);
+	char *target = change_target(r, kind, id, "?partialUpdate=false&keepVolumes=true&");
+	return send_change(r, (struct change){ "PUT", target, definition, several ? "the list" : id,
+					       done, .defined = ids });
 }
 
 int cmd_app_deploy(struct remote *r)
@@ -278,7 +252,8 @@ static int scale_one(struct remote *r)
 	if (*text == '\0' || text[strspn(text, "0123456789")] != '\0' || count > INSTANCES_MAX)
 		return pk_err_set(&r->err, PK_EINVAL, "%s is no number of instances from 0 to %d",
 				  text, INSTANCES_MAX);
-	return change_app(r, "PUT", "?", json_pack("{s:i}", "instances", (int)count), "is scaled");
+	json_auto_t *body = json_pack("{s:i}", "instances", (int)count);
+	return change_app(r, "PUT", "?", body, "is scaled");
 }
 
 int cmd_app_scale(struct remote *r)
@@ -321,15 +296,12 @@ static int resize_one(struct remote *r)
 		return r->err.code;
 	if (json_object_size(size) == 0)
 		return pk_err_set(&r->err, PK_EINVAL, "give --cpus, --mem or both");
-	int rc = app_scheduler_has(r, "resize_in_place");
-	if (rc == 0)
-		return pk_err_set(&r->err, PK_ESTATE,
-				  "this scheduler cannot resize running tasks: "
-				  "deploy the new size with a restart");
-	if (rc > 0)
-		rc = add_limits(r, size);
-	return rc < 0 ? rc
-		      : change_app(r, "PUT", "?inPlace=true&", json_incref(size), "is resized");
+	if (app_require(r, "resize_in_place",
+			"this scheduler cannot resize running tasks: "
+			"deploy the new size with a restart") != 0 ||
+	    add_limits(r, size) != 0)
+		return r->err.code;
+	return change_app(r, "PUT", "?inPlace=true&", size, "is resized");
 }
 
 int cmd_app_resize(struct remote *r)
@@ -340,14 +312,12 @@ int cmd_app_resize(struct remote *r)
 int app_restart(struct remote *r, const char *id)
 {
 	return send_change(r, (struct change){ "POST", change_target(r, "apps", id, "/restart?"),
-					       NULL, id, "is restarted" });
+					       .subject = id, .done = "is restarted" });
 }
 
 static int restart_one(struct remote *r)
 {
-	int rc = app_get(r, r->cli->args.items[0], "", NULL);
-
-	return rc == 0 ? app_restart(r, r->cli->args.items[0]) : rc;
+	return change_app(r, "POST", "/restart?", NULL, "is restarted");
 }
 
 int cmd_app_restart(struct remote *r)
@@ -415,23 +385,18 @@ int cmd_app_rm(struct remote *r)
 	if (!keeps && loss_note_service(r, set->pod ? service : value_at(service, "app")) &&
 	    loss_confirm(r, id) != 0)
 		return r->err.code;
-	rc = send_watched(
-		r,
-		(struct change){ "DELETE",
-				 app_target(kind, id,
-					    keeps ? "?force=true&keepVolumes=true" : "?force=true"),
-				 NULL, id, "is removed" },
-		watch_removal, NULL);
+	char *target = app_target(kind, id, keeps ? "?force=true&keepVolumes=true" : "?force=true");
+	rc = send_change(r, (struct change){ "DELETE", target, NULL, id, "is removed",
+					     .watch = watch_removal });
 	return rc == 0 && set->group && !set->no_wait ? release_await_removals(r, id) : rc;
 }
 
 static int read_version(struct remote *r, bool is_pod, const char *version, json_t **definition)
 {
-	pk_buf_auto_t rest = PK_BUF_INIT;
+	pk_text_auto_t *rest = pk_asprintf("%sversions/%s", is_pod ? "::" : "/",
+					   remote_encode(r, version));
+	int rc = service_get(r, is_pod, rest, definition);
 
-	pk_buf_add_str(&rest, is_pod ? "::versions/" : "/versions/");
-	net_url_add(&rest, version);
-	int rc = service_get(r, is_pod, pk_buf_str(&rest), definition);
 	json_object_del(*definition, "version");
 	return rc;
 }
@@ -470,14 +435,11 @@ static int read_previous(struct remote *r, bool is_pod, const char *version, jso
 	if (rc == 0)
 		rc = read_definition(r, is_pod, version, &present);
 	for (bool same = true; rc == 0 && same; same = json_equal(*previous, present)) {
-		json_decref(*previous);
-		*previous = NULL;
+		json_decrefp(previous);
 		version = version_before(is_pod ? list : value_at(list, "versions"), version);
-		if (version == NULL) {
-			rc = pk_err_set(&r->err, PK_ESTATE, "%s has no earlier definition",
-					r->cli->args.items[0]);
-			break;
-		}
+		if (version == NULL)
+			return pk_err_set(&r->err, PK_ESTATE, "%s has no earlier definition",
+					  r->cli->args.items[0]);
 		rc = read_definition(r, is_pod, version, previous);
 	}
 	return rc;
@@ -487,18 +449,16 @@ static int read_previous(struct remote *r, bool is_pod, const char *version, jso
 static int go_back(struct remote *r, const json_t *app)
 {
 	const struct pk_strs *args = &r->cli->args;
-	json_auto_t *previous = NULL;
+	json_auto_t *body = NULL;
 
-	if (args->count > 1)
-		return change_app(r, "PUT", "?",
-				  json_pack("{s:o}", "version", value_string(args->items[1])),
-				  "is rolled back");
-	int rc = read_previous(r, false, value_str(app, "version"), &previous);
-	json_object_set(previous, "instances", value_at(app, "instances"));
-	if (rc == 0)
-		rc = change_app(r, "PUT", "?partialUpdate=false&", json_incref(previous),
-				"is rolled back");
-	return rc;
+	if (args->count > 1) {
+		body = json_pack("{s:o}", "version", value_string(args->items[1]));
+		return change_app(r, "PUT", "?", body, "is rolled back");
+	}
+	if (read_previous(r, false, value_str(app, "version"), &body) != 0)
+		return r->err.code;
+	json_object_set(body, "instances", value_at(app, "instances"));
+	return change_app(r, "PUT", "?partialUpdate=false&", body, "is rolled back");
 }
 
 /* *id borrows from *answer; NULL when no deployment is under way. */
@@ -530,17 +490,14 @@ static int check_alone(struct remote *r, const char *id)
 static int undo_change(struct remote *r, const char *id)
 {
 	const char *app = r->cli->args.items[0];
-	pk_buf_auto_t rest = PK_BUF_INIT;
 	int has = app_scheduler_has(r, "keep_volumes");
 
 	if (has < 0 || (has == 0 && check_alone(r, id) != 0))
 		return r->err.code;
-	if (has > 0) {
-		pk_buf_add_str(&rest, "/changes?id=");
-		net_url_add(&rest, app);
-	}
-	char *target = app_target("deployments", id, pk_buf_str(&rest));
-	return send_change(r, (struct change){ "DELETE", target, NULL, app, "is rolled back" });
+	pk_text_auto_t *rest = pk_asprintf("/changes?id=%s", remote_encode(r, app));
+	return send_change(r, (struct change){ "DELETE",
+					       app_target("deployments", id, has > 0 ? rest : ""),
+					       .subject = app, .done = "is rolled back" });
 }
 
 /* Returns PK_ENOENT if the first argument names no pod. */
@@ -580,43 +537,36 @@ int cmd_app_rollback(struct remote *r)
 	const char *id;
 	int rc = find_deployment(r, &answer, &id);
 
-	if (rc == 0 && id != NULL && r->cli->args.count == 1)
-		rc = undo_change(r, id);
-	else if (rc == 0)
-		rc = go_back(r, value_at(answer, "app"));
-	else if (rc == PK_ENOENT)
-		rc = roll_back_pod(r);
-	return rc;
+	if (rc != 0)
+		return rc == PK_ENOENT ? roll_back_pod(r) : rc;
+	if (id != NULL && r->cli->args.count == 1)
+		return undo_change(r, id);
+	return go_back(r, value_at(answer, "app"));
 }
 
 /* pause, resume and approve: the command's last word is the route's. */
 int cmd_app_steer(struct remote *r)
 {
 	const char *app = r->cli->args.items[0], *id;
+	pk_text_auto_t *verb = pk_asprintf("/%s", strrchr(r->cli->command, ' ') + 1);
 	json_auto_t *answer = NULL;
 	int rc = find_deployment(r, &answer, &id);
-
 	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, app) : NULL;
+
+	if (rc != 0 && members == NULL)
+		return rc;
 	DOC_EACH (member, members) {
 		const char *own = value_text(doc_last(value_at(member.at, "deployments")), "id");
 
-		if (own != NULL && id != NULL && strcmp(own, id) != 0) {
-			rc = pk_err_set(&r->err, PK_ESTATE,
-					"%s has several deployments: name one app", app);
-			break;
-		}
+		if (own != NULL && id != NULL && strcmp(own, id) != 0)
+			return pk_err_set(&r->err, PK_ESTATE,
+					  "%s has several deployments: name one app", app);
 		id = own != NULL ? own : id;
-		rc = 0;
 	}
-	if (rc == 0 && id == NULL)
-		rc = pk_err_set(&r->err, PK_ESTATE, "no deployment of %s is under way", app);
-	if (rc == 0) {
-		pk_text_auto_t *verb = pk_asprintf("/%s", strrchr(r->cli->command, ' ') + 1);
-
-		rc = app_ask(r, "deployments", id,
-			     (struct request){ .method = "POST", .target = verb }, NULL);
-	}
-	if (rc == 0)
-		rc = app_follow(r, id, app, "is deployed", NULL, NULL);
-	return rc;
+	if (id == NULL)
+		return pk_err_set(&r->err, PK_ESTATE, "no deployment of %s is under way", app);
+	rc = app_ask(r, "deployments", id, (struct request){ .method = "POST", .target = verb },
+		     NULL);
+	return rc == 0 ? app_follow(r, &(struct app_wait){ .deployment = id }, app, "is deployed")
+		       : rc;
 }

@@ -4,18 +4,14 @@
 
 json_t *app_group_members(struct remote *r, const char *id)
 {
-	struct pk_err before = r->err;
-	json_auto_t *answer = NULL;
-
 	/* An empty variable in a script must not mean every app, and neither must a path that leads up. */
-	if (id[strspn(id, "/.")] != '\0' && strstr(id, "..") == NULL)
-		pk_ignore(app_read(r, "apps", id,
-				   "/*?embed=apps.tasks&embed=apps.counts&embed=apps.deployments&"
-				   "embed="
-				   "apps.lastTaskFailure",
-				   &answer),
-			  "the caller goes on as for an app");
-	r->err = before;
+	if (id[strspn(id, "/.")] == '\0' || strstr(id, "..") != NULL)
+		return NULL;
+	json_auto_t *answer = app_peek(r,
+				       "/v2/apps/%s/*?embed=apps.tasks&embed=apps.counts&"
+				       "embed=apps.deployments&embed=apps.lastTaskFailure",
+				       remote_encode(r, id + strspn(id, "/")));
+
 	return value_count(answer, "*") > 0 ? json_incref(value_at(answer, "*")) : NULL;
 }
 

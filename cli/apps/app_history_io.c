@@ -5,7 +5,6 @@
 #include "cli/apps/masking.h"
 #include "cli/apps/release_io.h"
 #include "cli/table.h"
-#include "net/http/relay.h"
 
 #define DETAILED_MAX 10 /* the newest entries, whose differences are shown */
 
@@ -13,15 +12,13 @@
 static int read_history(struct remote *r, const char *version, json_t **answer)
 {
 	const char *id = r->cli->args.items[0];
-	pk_buf_auto_t query = PK_BUF_INIT;
 
 	if (id[strspn(id, "/")] == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "name an app, a pod or a group below /");
-	if (version != NULL) {
-		pk_buf_add_str(&query, "?version=");
-		net_url_add(&query, version);
-	}
-	int rc = app_read(r, "history", id, pk_buf_str(&query), answer);
+	pk_text_auto_t *query = version != NULL
+					? pk_asprintf("?version=%s", remote_encode(r, version))
+					: NULL;
+	int rc = app_read(r, "history", id, query != NULL ? query : "", answer);
 
 	DOC_EACH (entry, value_at(*answer, "history"))
 		masking_hide_changes(NULL, entry.at);
@@ -161,15 +158,15 @@ int cmd_app_history(struct remote *r)
 static int cancel_release(struct remote *r, const json_t *project)
 {
 	const char *group = value_str(project, "id");
+	const struct request cancel = { .method = "DELETE", .target = "" };
 	json_auto_t *release = NULL;
 
 	cli_note("release %d of %s has not ended, so it goes back",
 		 (int)value_int(project, "running.number"), group);
-	if (r->cli->set.rollback_dry_run ||
-	    release_ask(r, group, (struct request){ .method = "DELETE", .target = "" }, &release) !=
-		    0)
-		return r->cli->set.rollback_dry_run ? 0 : r->err.code;
-	if (!r->cli->set.no_wait && release_await_end(r, group, &release) != 0)
+	if (r->cli->set.rollback_dry_run)
+		return 0;
+	if (release_ask(r, group, cancel, &release) != 0 ||
+	    (!r->cli->set.no_wait && release_await_end(r, group, &release) != 0))
 		return r->err.code;
 	release_report(r, group, release, "is rolled back");
 	return 0;
@@ -218,13 +215,10 @@ static int return_to(struct remote *r, const char *group, const char *version, b
 {
 	json_auto_t *body = json_pack("{so}", "version", value_string(version)), *plan = NULL,
 		    *answer = NULL;
-	int rc = app_ask(
-		r, "groups", group,
-		(struct request){
-			.method = "PUT",
-			.target = "?keepVolumes=true&force=true&dryRun=true&definitions=true",
-			.json = body },
-		&plan);
+	struct request put = { .method = "PUT", .json = body };
+
+	put.target = "?keepVolumes=true&force=true&dryRun=true&definitions=true";
+	int rc = app_ask(r, "groups", group, put, &plan);
 
 	if (rc == 0 && (r->cli->set.rollback_dry_run || !r->cli->set.json))
 		app_print_plan(r, plan);
@@ -232,24 +226,17 @@ static int return_to(struct remote *r, const char *group, const char *version, b
 		doc_note_faults(plan);
 		return rc;
 	}
-	rc = app_ask(r, "groups", group,
-		     (struct request){ .method = "PUT",
-				       .target = force ? "?keepVolumes=true&force=true"
-						       : "?keepVolumes=true",
-				       .json = body },
-		     &answer);
+	put.target = force ? "?keepVolumes=true&force=true" : "?keepVolumes=true";
+	rc = app_ask(r, "groups", group, put, &answer);
 	doc_note_faults(answer);
 	app_note_kept(answer);
 	if (r->status == 409)
-		return pk_err_set(
-			&r->err, PK_ESTATE,
-			"%s is being deployed: wait, or replace that deployment with --force",
-			group);
+		return app_refuse_busy(r, group);
 	if (rc != 0)
 		return rc;
 	cli_note("%s returns to its version %s", group, version);
-	return app_follow(r, value_str(answer, "deploymentId"), group, "is rolled back", NULL,
-			  NULL);
+	return app_follow(r, &(struct app_wait){ .deployment = value_str(answer, "deploymentId") },
+			  group, "is rolled back");
 }
 
 int app_roll_back_group(struct remote *r)

@@ -35,6 +35,22 @@ int app_read(struct remote *r, const char *kind, const char *id, const char *res
 	return app_ask(r, kind, id, (struct request){ .target = rest }, answer);
 }
 
+json_t *app_peek(struct remote *r, const char *fmt, ...)
+{
+	const struct pk_err before = r->err;
+	pk_buf_auto_t target = PK_BUF_INIT;
+	json_t *answer = NULL;
+	va_list args;
+
+	va_start(args, fmt);
+	pk_buf_vprintf(&target, fmt, args);
+	va_end(args);
+	pk_ignore(remote_get(r, remote_scheduler, &answer, "%s", pk_buf_str(&target)),
+		  "the caller does without the answer");
+	r->err = before;
+	return answer;
+}
+
 int app_get(struct remote *r, const char *id, const char *rest, json_t **answer)
 {
 	if (id[strspn(id, "/")] == '\0' || strchr(id, '*') != NULL)
@@ -146,24 +162,16 @@ static void print_autoscaling(struct remote *r, const char *id)
 	}
 }
 
-/* Returns owned: the deployment that changes the app, or NULL if there is none or the scheduler cannot show it. */
-static json_t *deployment_of(struct remote *r, const json_t *app)
-{
-	const char *id = value_text(doc_last(value_at(app, "deployments")), "id");
-	json_t *deployment = NULL;
-
-	if (id == NULL)
-		return NULL;
-	pk_ignore(app_read(r, "deployments", id, "", &deployment), "Marathon has no such route");
-	return deployment;
-}
-
 static void print_waiting(struct remote *r, const json_t *app)
 {
-	json_auto_t *deployment = deployment_of(r, app);
-	json_auto_t *queue = NULL;
-	const char *progress = value_str(deployment, "explanation");
+	const char *id = value_text(doc_last(value_at(app, "deployments")), "id");
+	json_auto_t *deployment = NULL, *queue = NULL;
 	pk_buf_auto_t why = PK_BUF_INIT;
+
+	if (id != NULL)
+		pk_ignore(app_read(r, "deployments", id, "", &deployment),
+			  "Marathon has no such route");
+	const char *progress = value_str(deployment, "explanation");
 
 	if (*progress != '\0')
 		cli_say("deployment: %s", progress);
@@ -266,32 +274,28 @@ static void print_app(struct remote *r, const json_t *app)
 		print_failure(value_at(app, "lastTaskFailure"));
 }
 
-static void print_group(struct remote *r, const json_t *apps)
+int cmd_app_show(struct remote *r)
 {
+	json_auto_t *answer = NULL;
+	int rc = app_get(r, r->cli->args.items[0], DETAILS, &answer);
+	json_auto_t *apps = rc == PK_ENOENT ? app_group_members(r, r->cli->args.items[0]) : NULL;
+
+	if (rc != 0 && apps == NULL)
+		return rc;
+	if (r->cli->set.json) {
+		doc_print(apps != NULL ? apps : value_at(answer, "app"));
+		return 0;
+	}
 	DOC_EACH (app, apps) {
 		if (app.index > 0)
 			putchar('\n');
 		print_app(r, app.at);
 	}
-}
-
-int cmd_app_show(struct remote *r)
-{
-	json_auto_t *answer = NULL;
-	int rc = app_get(r, r->cli->args.items[0], DETAILS, &answer);
-	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, r->cli->args.items[0]) : NULL;
-
-	if (members != NULL && r->cli->set.json)
-		doc_print(members);
-	else if (members != NULL)
-		print_group(r, members);
-	else if (rc == 0 && r->cli->set.json)
-		doc_print(value_at(answer, "app"));
-	else if (rc == 0)
+	if (apps == NULL) {
 		print_app(r, value_at(answer, "app"));
-	if (rc == 0 && !r->cli->set.json)
 		app_note_balancer_problems(r, value_at(answer, "app"));
-	return members != NULL ? 0 : rc;
+	}
+	return 0;
 }
 
 static int add_task(struct remote *r, const char *id, json_t *tasks)
@@ -343,24 +347,18 @@ static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
 	return rc;
 }
 
-static int show_logs(struct remote *r)
-{
-	if (r->cli->set.output_since != NULL || r->cli->set.output_text != NULL)
-		return app_search(r);
-	int rc = remote_masters_of_scheduler(r);
-
-	return rc == 0 ? output_show(r, find_instances, true) : rc;
-}
-
 int cmd_app_logs(struct remote *r)
 {
-	char **first = &r->cli->args.items[0], *given = *first, *app = folder_find_app(r, given);
+	char **first = &r->cli->args.items[0], *given = *first;
+	pk_text_auto_t *app = folder_find_app(r, given);
+	int rc;
 
 	if (app != NULL && app_check_exists(r, given) != 0)
 		*first = app;
-	int rc = show_logs(r);
-
+	if (r->cli->set.output_since != NULL || r->cli->set.output_text != NULL)
+		rc = app_search(r);
+	else if ((rc = remote_masters_of_scheduler(r)) == 0)
+		rc = output_show(r, find_instances, true);
 	*first = given;
-	free(app);
 	return rc;
 }

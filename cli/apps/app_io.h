@@ -17,14 +17,19 @@ PK_CHECKED int app_ask(struct remote *r, const char *kind, const char *id, struc
 /* Does the same for a GET. */
 PK_CHECKED int app_read(struct remote *r, const char *kind, const char *id, const char *rest,
 			json_t **answer);
+/* Returns owned: the scheduler's answer to a GET that the command can do without. After a failure that is the refusal
+ * or NULL, and r->err stays as it was. */
+json_t *app_peek(struct remote *r, const char *fmt, ...) PK_PRINTF(2, 3);
 /* GET /v2/apps/ID with `rest`. *answer is owned, also after a refusal. */
 PK_CHECKED int app_get(struct remote *r, const char *id, const char *rest, json_t **answer);
 /* These two send a change and follow its deployment. `done` ends the line of a success: "is deployed". */
 PK_CHECKED int app_restart(struct remote *r, const char *id);
 PK_CHECKED int app_deploy(struct remote *r, json_t *definition, const char *done);
-/* Waits for the deployment `id` as app_wait does, unless --no-wait is given, and prints the result. */
-PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
-			  app_watch_f *watch, void *owner);
+/* Waits as app_wait does, unless --no-wait is given, and prints the result. */
+PK_CHECKED int app_follow(struct remote *r, const struct app_wait *w, const char *subject,
+			  const char *done);
+/* Fails, because the scheduler has refused a change of `subject` during a deployment. */
+PK_CHECKED int app_refuse_busy(struct remote *r, const char *subject);
 /* Appends why an entry of the queue has instances without a place; nothing if it has none. */
 void app_explain_wait(const json_t *entry, struct pk_buf *out);
 
@@ -46,6 +51,8 @@ void app_print_member_fields(const json_t *app);
 /* Returns 1 if /v2/info lists the feature, 0 if not, or a negative code. A scheduler ignores the parameters of a
  * feature that it lacks. */
 PK_CHECKED int app_scheduler_has(struct remote *r, const char *feature);
+/* Fails with the sentence `refusal` if the scheduler lacks the feature. */
+PK_CHECKED int app_require(struct remote *r, const char *feature, const char *refusal);
 /* Fails if an app or a pod at or below one of the ids (an array of strings) has persistent volumes. It is for a
  * scheduler without the feature "keep_volumes". */
 PK_CHECKED int app_refuse_loss(struct remote *r, const json_t *ids);

@@ -4,20 +4,21 @@
 
 #include "api/difference.h"
 #include "base/mem.h"
+#include "cli/apps/app_io.h"
 #include "cli/apps/masking.h"
 #include "cli/apps/package_io.h"
 #include "cli/table.h"
 
 #define LINES_SHOWN_MAX 20
 
-static void show_line(const struct cli *c, char sign, const char *path, const char *text)
+static void show_line(const struct cli *c, const char *sign, const char *path, const char *text)
 {
-	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
-	cli_say("    %c %s: %s", sign, path, text);
+	fputs(cli_colour(c, strchr(sign, '-') != NULL ? CLI_RED : CLI_GREEN), stdout);
+	cli_say("%s %s: %s", sign, path, text);
 	fputs(cli_colour(c, CLI_PLAIN), stdout);
 }
 
-static void show_value(const struct cli *c, char sign, const char *path, const json_t *value)
+void app_show_value(const struct cli *c, const char *sign, const char *path, const json_t *value)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
 
@@ -28,8 +29,8 @@ static void show_value(const struct cli *c, char sign, const char *path, const j
 }
 
 /* Prints the lines of `text` that `other` lacks, and returns their number. */
-static size_t show_own_lines(const struct cli *c, char sign, const char *path, const char *text,
-			     const char *other)
+static size_t show_own_lines(const struct cli *c, const char *sign, const char *path,
+			     const char *text, const char *other)
 {
 	pk_strs_auto_t lines = pk_strs_split(text, "\n"), others = pk_strs_split(other, "\n");
 	json_auto_t *seen = json_object();
@@ -75,13 +76,13 @@ void app_show_difference(const struct cli *c, const json_t *from, const json_t *
 		size_t shown = 0;
 
 		if (strchr(old, '\n') != NULL && strchr(new, '\n') != NULL) {
-			shown += show_own_lines(c, '-', path, old, new);
-			shown += show_own_lines(c, '+', path, new, old);
+			shown += show_own_lines(c, "    -", path, old, new);
+			shown += show_own_lines(c, "    +", path, new, old);
 		}
 		if (shown > 0)
 			continue;
-		show_value(c, '-', path, value_at(field.at, "before"));
-		show_value(c, '+', path, value_at(field.at, "after"));
+		app_show_value(c, "    -", path, value_at(field.at, "before"));
+		app_show_value(c, "    +", path, value_at(field.at, "after"));
 	}
 }
 
@@ -102,18 +103,15 @@ static void show_new(const char *id, const json_t *to)
 static bool is_listed(const json_t *volumes, const json_t *app, const char *name)
 {
 	const char *id = value_str(app, "id"), *set = value_text(app, "volumeName");
-	pk_text_auto_t *path =
-		set == NULL || *set == '/'
-			? pk_strdup(set != NULL ? set : id)
-			: pk_asprintf(
-				  "%.*s/%s",
-				  (int)((strrchr(id, '/') != NULL ? strrchr(id, '/') : id) - id),
-				  id, set);
-	bool is = false;
+	int group_len = strrchr(id, '/') != NULL ? (int)(strrchr(id, '/') - id) : 0;
+	pk_text_auto_t *path = set == NULL || *set == '/'
+				       ? pk_strdup(set != NULL ? set : id)
+				       : pk_asprintf("%.*s/%s", group_len, id, set);
 
 	DOC_EACH (each, volumes)
-		is |= value_is(each.at, "set", path) && value_is(each.at, "path", name);
-	return is;
+		if (value_is(each.at, "set", path) && value_is(each.at, "path", name))
+			return true;
+	return false;
 }
 
 static void show_volumes(const json_t *from, const json_t *to, const json_t *volumes)
@@ -201,15 +199,13 @@ void app_show_preview(const struct cli *c, const json_t *preview, const json_t *
 
 void app_print_plan(struct remote *r, json_t *preview)
 {
-	json_auto_t *volumes = NULL;
-
 	masking_hide_changes(NULL, preview);
 	if (r->cli->set.json) {
 		doc_print(preview);
 		return;
 	}
-	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &volumes),
-		  "kept volumes are then not named");
+	json_auto_t *volumes = app_peek(r, "/v2/volumes");
+
 	if (value_count(preview, "changes") + value_count(preview, "jobs") == 0)
 		cli_say("no app or pod would change");
 	app_show_preview(r->cli, preview, value_at(volumes, "persistent"));

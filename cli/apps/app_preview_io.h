@@ -6,6 +6,8 @@
 
 #include "cli/remote_io.h"
 
+/* Prints "SIGN PATH: VALUE", unless the value is NULL. `sign` is "-" for red or "+" for green, and may be indented. */
+void app_show_value(const struct cli *c, const char *sign, const char *path, const json_t *value);
 /* Prints the fields that differ between two definitions, indented. Of a long text it prints the lines that differ. */
 void app_show_difference(const struct cli *c, const json_t *from, const json_t *to);
 /* Prints the scheduler's answer to a dry run: fields, restarts, removals, jobs and volumes. Both functions print what they

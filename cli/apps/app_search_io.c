@@ -51,20 +51,18 @@ static void add_parameter(struct pk_buf *target, const char *name, const char *v
 	pk_percent_encode(value, PK_PERCENT_UNRESERVED, target);
 }
 
-/* Sends a GET, and waits for an agent that is busy with other searches. Releases the target. */
-static int ask(struct remote *r, const struct peer *agent, struct pk_buf *target, json_t **answer)
+/* Sends a GET, and waits for an agent that is busy with other searches. */
+static int ask(struct remote *r, const struct peer *agent, const char *target, json_t **answer)
 {
-	const struct request q = { .target = pk_buf_str(target), .timeout_ms = ANSWER_MS };
+	const struct request q = { .target = target, .timeout_ms = ANSWER_MS };
 	int rc = remote_ask(r, agent, &q, answer);
 
 	for (int64_t waited_ms = 0; rc != 0 && r->status == 503 && waited_ms < r->timeout_ms;
 	     waited_ms += BUSY_MS) {
-		json_decref(*answer);
-		*answer = NULL;
+		json_decrefp(answer);
 		local_pause(r->loop, BUSY_MS);
 		rc = remote_ask(r, agent, &q, answer);
 	}
-	pk_buf_release(target);
 	return rc;
 }
 
@@ -106,7 +104,7 @@ static void add_task(struct search *s, const struct peer *agent, json_t *task)
 /* Only a refused login is an error; an agent that cannot be asked is reported. */
 static int ask_agent(struct search *s, const json_t *agent, const char *app)
 {
-	struct pk_buf target = PK_BUF_INIT;
+	pk_buf_auto_t target = PK_BUF_INIT;
 	json_auto_t *answer = NULL;
 	struct peer peer;
 	int rc = agent_address(s->r, agent, &peer);
@@ -115,7 +113,7 @@ static int ask_agent(struct search *s, const json_t *agent, const char *app)
 		pk_buf_add_str(&target, "/output/tasks?app=");
 		pk_percent_encode(app, PK_PERCENT_UNRESERVED, &target);
 		add_parameter(&target, "since", s->since.text);
-		rc = ask(s->r, &peer, &target, &answer);
+		rc = ask(s->r, &peer, pk_buf_str(&target), &answer);
 	}
 	if (rc == PK_EAUTH)
 		return rc;
@@ -153,8 +151,8 @@ static void read_page(struct search *s, struct stream *stream)
 {
 	const struct cli_settings *set = &s->r->cli->set;
 	bool is_last = !set->follow || value_text(stream->task, "ended") != NULL;
-	struct pk_buf target = PK_BUF_INIT;
-	json_t *page = NULL;
+	pk_buf_auto_t target = PK_BUF_INIT;
+	json_auto_t *page = NULL;
 
 	pk_buf_printf(&target, "/output/lines?stream=%s", stream->name);
 	add_parameter(&target, "container", value_str(stream->task, "container"));
@@ -162,18 +160,16 @@ static void read_page(struct search *s, struct stream *stream)
 	add_parameter(&target, "text", set->output_text);
 	add_parameter(&target, "from", value_text(stream->page, "next"));
 	add_parameter(&target, "unfinished", is_last ? "true" : NULL);
-	int rc = ask(s->r, &stream->agent, &target, &page);
+	int rc = ask(s->r, &stream->agent, pk_buf_str(&target), &page);
 
 	stream->has_more = rc == 0 && value_flag(page, "more");
 	stream->is_closed = rc == PK_ENOENT || (rc == 0 && is_last && !stream->has_more);
-	if (rc != 0) {
-		if (rc != PK_ENOENT) /* else the sandbox was collected a moment ago */
-			report_gap(s, value_str(stream->task, "task"), s->r->err.text);
-		json_decref(page);
+	if (rc != 0 && rc != PK_ENOENT) /* else the sandbox was collected a moment ago */
+		report_gap(s, value_str(stream->task, "task"), s->r->err.text);
+	if (rc != 0)
 		return;
-	}
 	json_decref(stream->page);
-	stream->page = page;
+	stream->page = json_incref(page);
 	stream->shown = 0;
 }
 
@@ -220,8 +216,7 @@ static void print_kept(struct search *s)
 
 	for (size_t i = 0; i < count; i++)
 		print_line(s, json_incref(json_array_get(s->kept, (s->kept_total + i) % count)));
-	json_decref(s->kept);
-	s->kept = NULL;
+	json_decrefp(&s->kept);
 }
 
 /* Returns the time of the stream's next line, as text that sorts; NULL if no line is available. */
@@ -283,10 +278,8 @@ static int prepare(struct search *s)
 	}
 	s->kept = c->set.lines >= 0 ? json_array() : NULL;
 	int rc = remote_masters_of_scheduler(s->r);
-	if (rc == 0)
-		pk_ignore(remote_scheduler(s->r, &(struct request){ .target = "/v2/info" },
-					   &s->scheduler),
-			  "the agents know the app's output without the scheduler");
+	if (rc == 0) /* the agents know the app's output without the scheduler */
+		s->scheduler = app_peek(s->r, "/v2/info");
 	s->members = s->scheduler != NULL ? app_group_members(s->r, s->app) : NULL;
 	if (s->members == NULL)
 		s->members = json_pack("[{so}]", "id", value_string(s->app));

@@ -106,27 +106,21 @@ static void print_trace(const json_t *trace, const char *app)
 		cli_say("%zu more step%s left out.", omitted, omitted == 1 ? " is" : "s are");
 }
 
-static int get_traces(struct remote *r, const char *app, json_t **answer)
-{
-	if (app[strspn(app, "/")] == '\0' || strchr(app, '*') != NULL)
-		return pk_err_set(&r->err, PK_EINVAL, "name one app: see paddock app list");
-	int rc = app_read(r, "traces", app, "", answer);
-
-	if (rc != PK_ENOENT)
-		return rc;
-	if (strncmp(value_str(*answer, "message"), "App '", strlen("App '")) != 0)
-		return pk_err_set(&r->err, PK_ESTATE,
-				  "this scheduler keeps no traces; Paddock's does");
-	return pk_err_set(&r->err, rc, "there is no app %s: see paddock app list", app);
-}
-
 static int trace_one(struct remote *r)
 {
 	const char *app = r->cli->args.items[0];
 	json_auto_t *answer = NULL;
-	int rc = get_traces(r, app, &answer);
+
+	if (app[strspn(app, "/")] == '\0' || strchr(app, '*') != NULL)
+		return pk_err_set(&r->err, PK_EINVAL, "name one app: see paddock app list");
+	int rc = app_read(r, "traces", app, "", &answer);
 	json_t *traces = value_at(answer, "traces");
 
+	if (rc == PK_ENOENT && strncmp(value_str(answer, "message"), "App '", strlen("App '")) != 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this scheduler keeps no traces; Paddock's does");
+	if (rc == PK_ENOENT)
+		return pk_err_set(&r->err, rc, "there is no app %s: see paddock app list", app);
 	if (rc != 0)
 		return rc;
 	while (json_array_size(traces) > (size_t)r->cli->set.last)

@@ -11,6 +11,15 @@ int app_scheduler_has(struct remote *r, const char *feature)
 	return rc != 0 ? rc : value_lists(value_at(info, "marathon_config.features"), feature);
 }
 
+int app_require(struct remote *r, const char *feature, const char *refusal)
+{
+	int has = app_scheduler_has(r, feature);
+
+	if (has == 0)
+		return pk_err_set(&r->err, PK_ESTATE, "%s", refusal);
+	return has < 0 ? has : 0;
+}
+
 int app_refuse_loss(struct remote *r, const json_t *ids)
 {
 	json_auto_t *apps = NULL, *pods = NULL;
@@ -46,17 +55,14 @@ void app_note_kept(const json_t *answer)
 
 bool app_has_kept(struct remote *r, const char *id)
 {
-	struct pk_err before = r->err;
-	json_auto_t *answer = NULL;
-	bool has = false;
+	json_auto_t *answer = app_peek(r, "/v2/volumes");
 
-	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &answer),
-		  "it then has none");
-	DOC_EACH (each, value_at(answer, "persistent"))
-		has |= value_is(each.at, "state", "kept") &&
-		       strcmp(value_str(each.at, "set") +
-				      (*id != '/' && *value_str(each.at, "set") == '/'),
-			      id) == 0;
-	r->err = before;
-	return has;
+	DOC_EACH (each, value_at(answer, "persistent")) {
+		const char *set = value_str(each.at, "set");
+
+		if (value_is(each.at, "state", "kept") &&
+		    strcmp(set + (*id != '/' && *set == '/'), id) == 0)
+			return true;
+	}
+	return false;
 }

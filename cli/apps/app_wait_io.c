@@ -32,8 +32,7 @@ static int read_listed(struct remote *r, const char *id, json_t **deployment)
 
 int app_read_deployment(struct remote *r, const char *id, json_t **deployment)
 {
-	json_decref(*deployment);
-	*deployment = NULL;
+	json_decrefp(deployment);
 	int rc = app_read(r, "deployments", id, "?stability=true", deployment);
 	if (r->status != 404 && r->status != 405)
 		return rc;
@@ -351,8 +350,7 @@ static bool is_held_up(const json_t *deployment, const json_t *verdicts, const j
 
 bool app_corrects_failure(struct remote *r, const json_t *conflict, const json_t *ids)
 {
-	json_auto_t *verdicts = NULL;
-	json_auto_t *deployment = NULL;
+	json_auto_t *verdicts = NULL, *deployment = NULL;
 
 	if (value_count(conflict, "deployments") == 0 ||
 	    remote_scheduler(r, &(struct request){ .target = "/v2/verdicts" }, &verdicts) != 0)

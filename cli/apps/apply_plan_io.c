@@ -280,8 +280,7 @@ static int read_project(struct apply *a)
 
 	if (rc != PK_ENOENT)
 		return rc;
-	json_decref(a->before);
-	a->before = NULL;
+	json_decrefp(&a->before);
 	return 0;
 }
 

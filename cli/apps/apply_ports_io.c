@@ -18,7 +18,7 @@ static int ask(struct remote *r, const char *id, const json_t *mappings, json_t 
 	return app_read(r, "ports", id, pk_buf_str(&query), answer);
 }
 
-static void settle(struct apply *a, struct project *p, const char *service, json_t *mapping,
+static void settle(struct apply *a, struct project *p, const json_t *member, json_t *mapping,
 		   const json_t *refused)
 {
 	int port = (int)value_int(mapping, "servicePort");
@@ -27,8 +27,8 @@ static void settle(struct apply *a, struct project *p, const char *service, json
 
 	if (why == NULL)
 		return;
-	const char *place = keys_place(
-		json_object_get(value_at(a->release.model, "services"), service), "ports");
+	const char *service = value_str(member, "service");
+	const char *place = keys_place(release_keys_of(&a->release, member), "ports");
 
 	json_object_set_new(mapping, "servicePort", json_integer(0));
 	if (p->options->free_ports)
@@ -52,8 +52,7 @@ int apply_settle_ports(struct apply *a, struct project *p)
 		if (ask(a->remote, id, mappings, &answer) != 0)
 			return a->remote->err.code;
 		DOC_EACH (mapping, mappings)
-			settle(a, p, value_str(member, "service"), mapping.at,
-			       value_at(answer, "refused"));
+			settle(a, p, member, mapping.at, value_at(answer, "refused"));
 	}
 	return 0;
 }

@@ -16,23 +16,11 @@ static bool has_compose_file(void)
 	return rc == 0;
 }
 
-/* Returns the owned answer, which may be NULL. Takes the target. */
-static json_t *get_quietly(struct remote *r, char *target)
-{
-	struct pk_err before = r->err;
-	json_t *answer = NULL;
-
-	pk_ignore(remote_scheduler(r, &(struct request){ .target = target }, &answer),
-		  "the caller reports that it knows no such name");
-	r->err = before;
-	free(target);
-	return answer;
-}
-
 /* Returns 2 if the project was applied from the release's directory, 1 if it only has the release's name, or 0. */
 static int rank_project(struct remote *r, const struct release *here, const char *group)
 {
-	json_auto_t *answer = get_quietly(r, app_target("releases", group, ""));
+	json_auto_t *answer = app_peek(r, "/v2/releases/%s",
+				       remote_encode(r, group + strspn(group, "/")));
 	const json_t *directory = value_at(answer, "release.directory");
 
 	if (json_equal(directory, here->directory))
@@ -43,7 +31,7 @@ static int rank_project(struct remote *r, const struct release *here, const char
 
 static char *choose_app(struct remote *r, const struct release *here, const char *name)
 {
-	json_auto_t *answer = get_quietly(r, pk_asprintf("/v2/apps?id=/%s", name));
+	json_auto_t *answer = app_peek(r, "/v2/apps?id=/%s", name);
 	const char *best = NULL, *rival = NULL;
 	int best_rank = 0;
 
@@ -73,10 +61,9 @@ char *folder_find_app(struct remote *r, const char *service)
 	if (strchr(service, '/') != NULL || !has_compose_file())
 		return NULL;
 	apply_read_folder(&here);
-	char *name = release_id_of(service),
-	     *id = here.model != NULL ? choose_app(r, &here, name) : NULL;
+	pk_text_auto_t *name = release_id_of(service);
+	char *id = here.model != NULL ? choose_app(r, &here, name) : NULL;
 
-	free(name);
 	release_release(&here);
 	return id;
 }

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "base/encode.h"
-#include "base/mem.h"
 #include "cli/apps/job_io.h"
 #include "cli/files_io.h"
 #include "cli/tasks/scalars.h"
@@ -26,10 +25,8 @@ static int add_environment(json_t *run, const struct pk_strs *pairs, struct pk_e
 
 		if (equals == NULL || equals == pair)
 			return pk_err_set(err, PK_EINVAL, "--env takes NAME=VALUE, not %s", pair);
-		pk_text_auto_t *name = pk_strndup(pair, (size_t)(equals - pair));
-		int rc = json_object_set_new(value_ensure(run, "env", json_object()), name,
-					     json_string(equals + 1));
-		if (rc != 0)
+		if (json_object_setn_new(value_ensure(run, "env", json_object()), pair,
+					 (size_t)(equals - pair), json_string(equals + 1)) != 0)
 			return pk_err_set(err, PK_EINVAL, "a variable of --env is not UTF-8");
 	}
 	return 0;
@@ -78,9 +75,8 @@ static json_t *job_of_line(const struct cli *c, struct pk_err *err)
 static json_t *job_of_file(const struct cli *c, struct pk_err *err)
 {
 	const char *path = c->args.items[0];
-	bool exists = strcmp(path, "-") == 0 || access(path, F_OK) == 0;
 
-	if (!exists) {
+	if (strcmp(path, "-") != 0 && access(path, F_OK) != 0) {
 		pk_err_set(err, PK_ESTATE,
 			   "there is no file %s. To add a job of that name, give its command too: "
 			   "paddock job add NAME 'SHELL LINE'",
@@ -163,8 +159,7 @@ int cmd_job_add(struct remote *r)
 				    : PK_ENOENT;
 	bool is_new = rc == PK_ENOENT;
 	if (is_new) {
-		json_decref(answer);
-		answer = NULL;
+		json_decrefp(&answer);
 		rc = remote_gateway(r, &(struct request){ .target = SCHEDULED_JOBS, .json = job },
 				    &answer);
 	}

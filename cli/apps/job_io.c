@@ -7,24 +7,16 @@
 
 #include "api/stamp.h"
 #include "base/mem.h"
+#include "cli/compose/release.h"
 #include "cli/table.h"
 
 #define RUNS_SHOWN    5
+#define EMBED_RUNS    "?embed=activeRuns&embed=history"
 #define EMBED_SUMMARY "?embed=schedules&embed=activeRuns&embed=historySummary"
 
 static const char *job_name(const struct remote *r)
 {
 	return r->cli->args.items[0];
-}
-
-/* Returns owned: "shop.report" for "shop/report", which is how an app would be named. */
-static char *job_id_of(const char *name)
-{
-	char *id = pk_strdup(name);
-
-	for (char *slash = id; (slash = strchr(slash, '/')) != NULL;)
-		*slash = '.';
-	return id;
 }
 
 int job_ask(struct remote *r, const char *method, const char *rest, json_t **answer)
@@ -33,7 +25,8 @@ int job_ask(struct remote *r, const char *method, const char *rest, json_t **ans
 
 	if (*name == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "name a job: see paddock job list");
-	pk_text_auto_t *id = job_id_of(name);
+	/* "shop/report", which is how an app would be named, stands for "shop.report". */
+	pk_text_auto_t *id = release_replace_char(pk_strdup(name), '/', '.');
 	int rc = remote_send(r, remote_gateway, (struct request){ .method = method }, answer,
 			     JOBS_PREFIX "/v1/jobs/%s%s", remote_encode(r, id), rest);
 	if (rc == PK_ENOENT && strncmp(rest, "/runs/", strlen("/runs/")) != 0)
@@ -57,7 +50,9 @@ static void add_run(json_t *runs, const json_t *run, const char *status)
 	json_array_insert_new(runs, at, copy);
 }
 
-json_t *job_runs(const json_t *job)
+/* Returns owned: the job's unfinished and finished runs, the newest first, each with a `status`. The job must
+ * have been read with EMBED_RUNS. */
+static json_t *job_runs(const json_t *job)
 {
 	static const struct {
 		const char *path, *status;
@@ -92,7 +87,7 @@ int job_find_run(struct remote *r, const char *word, json_t **run)
 {
 	json_auto_t *job = NULL;
 	const json_t *found = NULL;
-	int rc = job_ask(r, "GET", JOB_EMBED_RUNS, &job);
+	int rc = job_ask(r, "GET", EMBED_RUNS, &job);
 
 	if (rc != 0)
 		return rc;
@@ -149,9 +144,8 @@ static void add_span(struct table *t, int64_t from_ms, int64_t until_ms)
 				   .text);
 }
 
-static void print_runs(const json_t *job, size_t most)
+static void print_runs(const json_t *runs, size_t most)
 {
-	json_auto_t *runs = job_runs(job);
 	struct table t = table_new("run state age took message");
 
 	DOC_EACH (run, runs) {
@@ -246,6 +240,7 @@ static void print_job(const json_t *job)
 	struct table t = table_new(JOB_HEADINGS);
 	const char *image = value_text_or(job, "run.docker.image",
 					  value_text(job, "run.ucr.image.id"));
+	json_auto_t *runs = job_runs(job);
 	pk_buf_auto_t command = PK_BUF_INIT;
 
 	add_job(&t, job);
@@ -266,7 +261,7 @@ static void print_job(const json_t *job)
 		value_real(job, "history.successCount"), value_real(job, "history.failureCount"),
 		value_real(job, "history.missedCount"));
 	putchar('\n');
-	print_runs(job, RUNS_SHOWN);
+	print_runs(runs, RUNS_SHOWN);
 }
 
 int cmd_job_show(struct remote *r)
@@ -287,15 +282,13 @@ int cmd_job_show(struct remote *r)
 int cmd_job_history(struct remote *r)
 {
 	json_auto_t *job = NULL;
-	int rc = job_ask(r, "GET", JOB_EMBED_RUNS, &job);
+	int rc = job_ask(r, "GET", EMBED_RUNS, &job);
+	json_auto_t *runs = job_runs(job);
 
-	if (rc == 0 && r->cli->set.json) {
-		json_auto_t *runs = job_runs(job);
-
+	if (rc == 0 && r->cli->set.json)
 		doc_print(runs);
-	} else if (rc == 0) {
-		print_runs(job, SIZE_MAX);
-	}
+	else if (rc == 0)
+		print_runs(runs, SIZE_MAX);
 	return rc;
 }
 

@@ -13,10 +13,6 @@
 
 /* Sends a request without a body for /v1/jobs/JOB, followed by `rest`. `answer` may be NULL. */
 PK_CHECKED int job_ask(struct remote *r, const char *method, const char *rest, json_t **answer);
-/* Returns owned: the job's unfinished and finished runs, the newest first, each with a `status`. The job must
- * have been read with JOB_EMBED_RUNS. */
-json_t *job_runs(const json_t *job);
-#define JOB_EMBED_RUNS "?embed=activeRuns&embed=history"
 /* Finds the run whose id is or ends with `word`, or the newest one that had a task if `word` is NULL. */
 PK_CHECKED int job_find_run(struct remote *r, const char *word, json_t **run);
 bool run_has_ended(const json_t *run);

@@ -19,10 +19,8 @@ struct attempt {
 
 static void attempt_close(struct attempt *a, struct remote *r)
 {
-	if (a->is_open) {
-		pk_ignore(output_pump(&a->output, r), "its last lines are shown if they are there");
+	if (a->is_open)
 		output_release(&a->output, r);
-	}
 	a->is_open = false;
 }
 
@@ -61,6 +59,7 @@ static int attempt_show(struct attempt *a, struct remote *r, const json_t *run)
 	if (task_id == NULL)
 		return pk_err_set(&r->err, PK_ENOENT, "the run has no task yet");
 	if (a->is_open && strcmp(a->output.task_id, task_id) != 0) {
+		pk_ignore(output_pump(&a->output, r), "its last lines are shown if they are there");
 		attempt_close(a, r);
 		cli_note("the run starts another attempt");
 	}
@@ -106,8 +105,7 @@ static int refresh(struct remote *r, json_t **run)
 	int rc = job_ask(r, "GET", rest, &now);
 
 	if (rc == PK_ENOENT) {
-		json_decref(now);
-		now = NULL;
+		json_decrefp(&now);
 		rc = job_find_run(r, value_str(*run, "id"), &now);
 	}
 	json_decref(rc == 0 ? *run : now);
@@ -148,8 +146,7 @@ int job_follow_run(struct remote *r, json_t **run, const struct job_watch *watch
 
 	if (rc == 0 && run_has_ended(*run) && show_rest(&attempt, r, *run) != 0)
 		cli_note("the output cannot be shown: %s", r->err.text);
-	if (attempt.is_open)
-		output_release(&attempt.output, r);
+	attempt_close(&attempt, r);
 	return rc;
 }
 
@@ -165,8 +162,7 @@ int cmd_job_logs(struct remote *r)
 	if (rc == 0)
 		rc = run_has_ended(run) ? show_rest(&attempt, r, run)
 					: attempt_show(&attempt, r, run);
-	if (attempt.is_open)
-		output_release(&attempt.output, r);
+	attempt_close(&attempt, r);
 	return rc;
 }
 

@@ -44,7 +44,7 @@ static int refuse_source(struct remote *r, const char *word)
 /* Finds a running task of the app or pod `word`, or else the task or the member that `word` names. */
 static int find_source(struct remote *r, const char *word, json_t **task)
 {
-	char *prefix = pk_asprintf("%s.instance-", word + (word[0] == '/'));
+	pk_text_auto_t *prefix = pk_asprintf("%s.instance-", word + (word[0] == '/'));
 	json_auto_t *tasks = NULL;
 	int rc = task_list(r, &tasks);
 
@@ -54,7 +54,6 @@ static int find_source(struct remote *r, const char *word, json_t **task)
 		if (*task == NULL && value_is(each.at, "state", "TASK_RUNNING") &&
 		    strncmp(value_str(each.at, "id"), prefix, strlen(prefix)) == 0)
 			*task = json_incref(each.at);
-	free(prefix);
 	if (rc != 0 || *task != NULL)
 		return rc;
 	if (word[0] != '/')

@@ -7,7 +7,7 @@
 #include "cli/apps/job_io.h"
 #include "cli/apps/one_off.h"
 #include "cli/backup/lease_io.h"
-#include "cli/compose/project.h"
+#include "cli/compose/release.h"
 #include "cli/tasks/exec_io.h"
 
 #define EXIT_WORDS "Command exited with status "
@@ -44,23 +44,19 @@ static json_t *make_job(struct remote *r)
 	if (read_model(r, &model) != 0 || pk_random_secret(&serial, sizeof(serial), &r->err) != 0 ||
 	    remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &volumes) != 0)
 		return NULL;
-	char *path = project_path("/", value_str(model, "id"));
+	pk_text_auto_t *path = project_path("/", value_str(model, "id"));
 
-	for (char *dot = path; value_at(model, "run") != NULL && (dot = strchr(dot, '.')) != NULL;)
-		*dot = '/';
-	json_t *job = one_off_job(
-		&(struct one_off){ .model = model,
-				   .path = path,
-				   .volumes = value_at(volumes, "persistent"),
-				   .serial = serial,
-				   .words = { c->args.items + 1, c->args.count - 1 },
-				   .variables = c->set.env,
-				   .user = c->set.user,
-				   .only_waits = is_interactive(c) },
-		&r->err);
-
-	free(path);
-	return job;
+	if (value_at(model, "run") != NULL)
+		release_replace_char(path, '.', '/');
+	return one_off_job(&(struct one_off){ .model = model,
+					      .path = path,
+					      .volumes = value_at(volumes, "persistent"),
+					      .serial = serial,
+					      .words = { c->args.items + 1, c->args.count - 1 },
+					      .variables = c->set.env,
+					      .user = c->set.user,
+					      .only_waits = is_interactive(c) },
+			   &r->err);
 }
 
 static int enter(struct remote *r, const json_t *run, const struct pk_strs *args)

@@ -2,10 +2,10 @@
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
+#include "cli/apps/app_preview_io.h"
 #include "cli/apps/package_io.h"
 #include "cli/machines/machine_io.h"
 #include "cli/volumes/loss_io.h"
-#include <stdio.h>
 
 #define FAILURES_MAX 2 /* a first start may fail for a port that is still in use */
 
@@ -91,10 +91,11 @@ static int follow(struct remote *r, const json_t *answer, const char *done, cons
 {
 	json_auto_t *failed = json_object();
 	struct watch w = { value_at(answer, "appIds"), failed, value_str(answer, "appId"), advice };
+	const struct app_wait wait = { value_str(answer, "marathonDeploymentId"), NULL, watch_apps,
+				       &w };
 
 	note_firewall(r, w.ids);
-	int rc = app_follow(r, value_str(answer, "marathonDeploymentId"),
-			    value_str(answer, "appId"), done, watch_apps, &w);
+	int rc = app_follow(r, &wait, w.service, done);
 
 	DOC_EACH (id, r->cli->set.no_wait ? NULL : w.ids) {
 		json_auto_t *shown = NULL;
@@ -149,18 +150,6 @@ int cmd_package_install(struct remote *r)
 
 /* ---- updating ---- */
 
-static void print_side(const struct cli *c, const json_t *change, const char *side, char sign)
-{
-	pk_buf_auto_t line = PK_BUF_INIT;
-
-	if (json_object_get(change, side) == NULL)
-		return;
-	package_add_value(json_object_get(change, side), &line);
-	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
-	cli_say("%c %s: %s", sign, value_str(change, "path"), pk_buf_str(&line));
-	fputs(cli_colour(c, CLI_PLAIN), stdout);
-}
-
 /* Takes the request. It is sent twice: for the difference, and then for the change that was shown. */
 static int change(struct remote *r, json_t *request, const char *done)
 {
@@ -174,8 +163,10 @@ static int change(struct remote *r, json_t *request, const char *done)
 	if (rc == 0 && set->json && (set->package_dry_run || is_same))
 		doc_print(value_at(preview, "difference"));
 	DOC_EACH (each, set->json ? NULL : value_at(preview, "difference")) {
-		print_side(r->cli, each.at, "before", '-');
-		print_side(r->cli, each.at, "after", '+');
+		const char *path = value_str(each.at, "path");
+
+		app_show_value(r->cli, "-", path, json_object_get(each.at, "before"));
+		app_show_value(r->cli, "+", path, json_object_get(each.at, "after"));
 	}
 	if (rc == 0 && is_same && !set->json)
 		cli_say("%s is up to date", value_str(preview, "appId"));

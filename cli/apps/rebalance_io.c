@@ -50,8 +50,7 @@ static int follow(struct remote *r, json_t **run)
 			cli_note("%zu of %zu instances have moved", told, count_moves(*run, NULL));
 		}
 		local_pause(r->loop, POLL_MS);
-		json_decref(*run);
-		*run = NULL;
+		json_decrefp(run);
 		if (remote_scheduler(r, &(struct request){ .target = TARGET }, run) != 0)
 			return r->err.code;
 		if (!json_equal(id, value_at(*run, "id")))
@@ -65,6 +64,7 @@ static int follow(struct remote *r, json_t **run)
 int cmd_cluster_rebalance(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
+	const char *id = r->cli->args.count > 0 ? r->cli->args.items[0] : "/";
 	json_auto_t *run = NULL;
 
 	if (set->rebalance_cancel && (set->rebalance_dry_run || r->cli->args.count > 0))
@@ -73,11 +73,10 @@ int cmd_cluster_rebalance(struct remote *r)
 	int rc = set->rebalance_cancel
 			 ? remote_send(r, remote_scheduler, (struct request){ .method = "DELETE" },
 				       &run, TARGET)
-			 : remote_send(
-				   r, remote_scheduler, (struct request){ .method = "POST" }, &run,
-				   TARGET "?%sid=%s", set->rebalance_dry_run ? "dryRun=true&" : "",
-				   remote_encode(r, r->cli->args.count > 0 ? r->cli->args.items[0]
-									   : "/"));
+			 : remote_send(r, remote_scheduler, (struct request){ .method = "POST" },
+				       &run, TARGET "?%sid=%s",
+				       set->rebalance_dry_run ? "dryRun=true&" : "",
+				       remote_encode(r, id));
 	if (rc != 0 || follow(r, &run) != 0)
 		return r->err.code;
 	if (set->json)

@@ -18,12 +18,9 @@
 
 int release_require(struct remote *r)
 {
-	int rc = app_scheduler_has(r, "release_records");
-
-	return rc != 0 ? (rc < 0 ? rc : 0)
-		       : pk_err_set(&r->err, PK_ESTATE,
-				    "this needs Paddock's scheduler in the version of this "
-				    "command: upgrade the cluster first");
+	return app_require(r, "release_records",
+			   "this needs Paddock's scheduler in the version of this "
+			   "command: upgrade the cluster first");
 }
 
 static bool is_outage(const struct remote *r, int rc)
@@ -34,19 +31,17 @@ static bool is_outage(const struct remote *r, int rc)
 int release_ask(struct remote *r, const char *group, struct request q, json_t **answer)
 {
 	int64_t end_ms = net_now_ms(r->loop) + (r->schedulers.current.port != 0 ? OUTAGE_MS : 0);
-	int rc;
 
 	for (bool is_first = true;; is_first = false) {
-		json_decref(*answer);
-		*answer = NULL;
-		rc = app_ask(r, "releases", group, q, answer);
+		json_decrefp(answer);
+		int rc = app_ask(r, "releases", group, q, answer);
+
 		if (!is_outage(r, rc) || net_now_ms(r->loop) >= end_ms)
-			break;
+			return rc;
 		if (is_first)
 			cli_note("%s; trying again", r->err.text);
 		local_pause(r->loop, 5 * POLL_MS);
 	}
-	return rc;
 }
 
 /* ---- secrets ---- */
@@ -107,27 +102,22 @@ int release_submit(struct remote *r, const char *group, const struct submission 
 {
 	json_auto_t *ids = json_pack("[s]", group);
 	pk_text_auto_t *query = pk_asprintf("?force=%s&%s", s->force ? "true" : "false", s->query);
+	const struct request put = { .method = "PUT", .target = query, .json = s->body };
 	int rc;
 
-	while ((rc = release_ask(
-			r, group,
-			(struct request){ .method = "PUT", .target = query, .json = s->body },
-			release)) != 0 &&
+	while ((rc = release_ask(r, group, put, release)) != 0 &&
 	       value_is(*release, "running.phase", "undoing"))
 		local_pause(r->loop, POLL_MS);
 	if (value_at(*release, "running") != NULL)
 		return pk_err_set(&r->err, PK_EAGAIN,
 				  "another release of %s runs: wait, or cancel it with --force",
 				  group);
-	if (value_count(*release, "deployments") > 0 && !s->force)
-		return app_corrects_failure(r, *release, ids)
-			       ? release_submit(r, group,
-						&(struct submission){ s->body, s->query, true },
-						release)
-			       : pk_err_set(&r->err, PK_ESTATE,
-					    "%s is being deployed: wait, or replace that "
-					    "deployment with --force",
-					    group);
+	if (value_count(*release, "deployments") > 0 && !s->force) {
+		if (!app_corrects_failure(r, *release, ids))
+			return app_refuse_busy(r, group);
+		return release_submit(r, group, &(struct submission){ s->body, s->query, true },
+				      release);
+	}
 	if (rc != 0)
 		doc_note_faults(*release);
 	app_note_kept(*release);
@@ -184,9 +174,7 @@ static int await(struct remote *r, const char *group, json_t **release, int64_t 
 	struct progress p = { .said = json_object(), .message_ms = net_now_ms(r->loop) };
 	int rc = 0;
 
-	for (; rc == 0; rc = refresh(r, group, release)) {
-		if (end_ms != 0 && value_at(*release, "reason") != NULL)
-			break;
+	while (rc == 0 && (end_ms == 0 || value_at(*release, "reason") == NULL)) {
 		show_progress(r, &p, *release);
 		if (value_at(*release, "endedAt") != NULL)
 			break;
@@ -199,8 +187,8 @@ static int await(struct remote *r, const char *group, json_t **release, int64_t 
 			rc = pk_err_set(
 				&r->err, PK_ESTATE,
 				"that release has not ended within --wait: cancel it with --force");
-		if (rc != 0)
-			break;
+		else
+			rc = refresh(r, group, release);
 	}
 	cli_progress_end();
 	json_decref(p.said);
@@ -261,9 +249,8 @@ int release_await_other(struct remote *r, const char *group, const json_t *relea
 	json_object_del(now, "waitsForPerson");
 	int rc = await(r, group, &now, wait_ms > 0 ? net_now_ms(r->loop) + wait_ms : INT64_MAX);
 
-	return rc == PK_ENOENT
-		       ? 0
-		       : rc; /* a release that is in no history is forgotten after its end */
+	/* A release that is in no history is forgotten after its end. */
+	return rc == PK_ENOENT ? 0 : rc;
 }
 
 int release_await_removals(struct remote *r, const char *group)
@@ -272,11 +259,9 @@ int release_await_removals(struct remote *r, const char *group)
 		json_auto_t *answer = NULL;
 		const json_t *left = NULL;
 
-		if (remote_scheduler(r, &(struct request){ .target = "/v2/releases" }, &answer) !=
-		    0)
-			return r->status / 100 == 4
-				       ? 0
-				       : r->err.code; /* another scheduler has no such route */
+		/* Another scheduler has no such route. */
+		if (remote_get(r, remote_scheduler, &answer, "/v2/releases") != 0)
+			return r->status / 100 == 4 ? 0 : r->err.code;
 		DOC_EACH (each, value_at(answer, "running"))
 			if (value_is(each.at, "kind", "removal") &&
 			    service_is_within(value_str(each.at, "id"), group))

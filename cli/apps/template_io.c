@@ -14,6 +14,7 @@
 #include "cli/apps/app_io.h"
 #include "cli/apps/template_view.h"
 #include "cli/local/local_io.h"
+#include "cli/table.h"
 #include "universe/mustache.h"
 
 #define POLL_MS  1000
@@ -21,17 +22,14 @@
 
 static int check_names(const struct mustache *template, struct pk_err *err)
 {
-	static const char *const known[] = { "tasks", "id", "host", "port", "address" };
+	json_auto_t *known = json_pack("[sssss]", "tasks", "id", "host", "port", "address");
 	json_auto_t *names = mustache_names(template);
 	const char *name;
 	json_t *ignored;
 
 	json_object_foreach (names, name, ignored) {
-		bool is_known = strncmp(name, "addresses.", strlen("addresses.")) == 0;
-
-		for (size_t i = 0; i < PK_COUNT(known); i++)
-			is_known |= strcmp(name, known[i]) == 0;
-		if (!is_known)
+		if (!value_lists(known, name) &&
+		    strncmp(name, "addresses.", strlen("addresses.")) != 0)
 			return pk_err_set(
 				err, PK_EINVAL,
 				"{{%.60s}} is unknown: within {{#tasks}} and {{/tasks}}, use "
@@ -90,7 +88,7 @@ static int replace(const struct cli *c, struct pk_bytes text, size_t count, stru
 	    (rc = pk_file_replace(path, text, mode, true, err)) == 0) {
 		if (c->set.template_reload == NULL ||
 		    (rc = reload(c->set.template_reload, err)) == 0)
-			cli_say("%s has %zu task%s now.", path, count, count == 1 ? "" : "s");
+			cli_say("%s has %zu task%s now.", path, count, plural(count));
 		else if (existed ? pk_file_replace(path, pk_buf_bytes(&old), mode, true, err) == 0
 				 : unlink(path) == 0)
 			pk_err_wrap(err, "%s is unchanged", path);
