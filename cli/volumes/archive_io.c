@@ -148,9 +148,7 @@ static int reach_agent(struct remote *r, const json_t *volume, bool unused, stru
 	for (;; local_pause(r->loop, POLL_MS)) {
 		json_auto_t *list = NULL;
 
-		if (remote_ask(r, peer,
-			       &(struct request){ .target = "/paddock/volumes/persistent" },
-			       &list) != 0)
+		if (volume_ask_agent(r, agent, &list) != 0)
 			return r->status == 404
 				       ? pk_err_set(&r->err, PK_ESTATE,
 						    "the agent of %s cannot transfer volumes; "
@@ -266,11 +264,6 @@ int volume_export_until(struct remote *r, const json_t *volume, int fd, const st
 	return call_end(&x);
 }
 
-int volume_export(struct remote *r, const json_t *volume, int fd)
-{
-	return volume_export_until(r, volume, fd, &PK_ERR_INIT);
-}
-
 static void upload(struct archive_call *x, const struct pk_err *stop)
 {
 	static char piece[PIECE_BYTES];
@@ -317,7 +310,7 @@ static int export_to_file(struct remote *r, const json_t *volume, const char *pa
 	bool direct = lstat(path, &st) == 0 && !S_ISREG(st.st_mode);
 	pk_text_auto_t *draft = pk_asprintf("%s.partial-XXXXXX", path);
 	int fd = direct ? open(path, O_WRONLY | O_TRUNC | O_CLOEXEC) : mkostemp(draft, O_CLOEXEC);
-	int rc = fd >= 0 ? volume_export(r, volume, fd)
+	int rc = fd >= 0 ? volume_export_until(r, volume, fd, &PK_ERR_INIT)
 			 : pk_err_sys(&r->err, errno, "create %s", path);
 
 	if (rc == 0 && !direct && (fsync(fd) != 0 || rename(draft, path) != 0))
@@ -356,7 +349,7 @@ int cmd_volume_export(struct remote *r)
 			 "consistent copy of a database, stop the app first",
 			 value_str(volume, "name"));
 	if (strcmp(path, "-") == 0)
-		return volume_export(r, volume, STDOUT_FILENO);
+		return volume_export_until(r, volume, STDOUT_FILENO, &PK_ERR_INIT);
 	if (export_to_file(r, volume, path) != 0)
 		return r->err.code;
 	report(r, volume, "exported", "to");

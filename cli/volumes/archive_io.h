@@ -12,10 +12,8 @@
 PK_CHECKED int volume_find(struct remote *r, const char *word, json_t **volume);
 /* Also takes an app whose one instance has several volumes, and gives any of them. */
 PK_CHECKED int volume_find_of_instance(struct remote *r, const char *word, json_t **volume);
-/* Writes the archive. After a failure a part of it may have been written. */
-PK_CHECKED int volume_export(struct remote *r, const json_t *volume, int fd);
-/* Does the same, but ends with the error `stop` as soon as a callback of the loop sets that error. If `fd` does not
- * block, the loop's timers keep running while its reader is slow. */
+/* Writes the archive. After a failure a part of it may have been written. It ends with the error `stop` as soon as a callback
+ * of the loop sets that error. If `fd` does not block, the loop's timers keep running while its reader is slow. */
 PK_CHECKED int volume_export_until(struct remote *r, const json_t *volume, int fd,
 				   const struct pk_err *stop);
 /* Makes the archive the content of a volume that no task uses. Without `replace` the volume must be empty.

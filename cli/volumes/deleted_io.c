@@ -160,21 +160,12 @@ static int create_by_scheduler(struct remote *r, const json_t *volumes, const ch
 	return volume_choose_data(r, "/v2/volumes/undelete", body, answer);
 }
 
-static int operate(struct remote *r, const char *type, const json_t *volume, const char *member,
-		   json_t *resource)
-{
-	return remote_master_call(r, type,
-				  json_pack("{s{ss} s[O]}", "agent_id", "value",
-					    value_str(volume, "agent_id"), member, resource),
-				  NULL);
-}
-
 /* The volume's disk may still be reserved. If not, the master answers 409. */
 static int create_by_master(struct remote *r, const json_t *volume)
 {
 	json_t *resource = value_at(volume, "resource");
 	json_auto_t *disk = json_deep_copy(resource);
-	int rc = operate(r, "CREATE_VOLUMES", volume, "volumes", resource);
+	int rc = volume_operate(r, "CREATE_VOLUMES", volume, "volumes", resource);
 
 	if (r->status != 409)
 		return rc;
@@ -182,8 +173,8 @@ static int create_by_master(struct remote *r, const json_t *volume)
 	json_object_del(disk, "disk");
 	json_object_set_new(disk, "disk",
 			    json_pack("{sO}", "source", value_at(resource, "disk.source")));
-	rc = operate(r, "RESERVE_RESOURCES", volume, "resources", disk);
-	return rc == 0 ? operate(r, "CREATE_VOLUMES", volume, "volumes", resource) : rc;
+	rc = volume_operate(r, "RESERVE_RESOURCES", volume, "resources", disk);
+	return rc == 0 ? volume_operate(r, "CREATE_VOLUMES", volume, "volumes", resource) : rc;
 }
 
 /* Waits until the agent has taken the data out of its list, which it does when it creates the volume. */

@@ -4,10 +4,11 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "cli/apps/app_wait_io.h"
+#include "cli/apps/app_io.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/archive_io.h"
+#include "cli/volumes/volume_io.h"
 #include "cli/volumes/volumes.h"
 
 #define MOVES      "/v2/volumes/moves"
@@ -124,14 +125,10 @@ static void await_release(struct remote *r, const json_t *move)
 	for (int64_t until_ms = net_now_ms(r->loop) + RELEASE_MS; net_now_ms(r->loop) < until_ms;
 	     local_pause(r->loop, POLL_MS)) {
 		json_auto_t *agent = NULL, *list = NULL;
-		struct peer peer;
 
 		if (agent_by_id(r, value_str(move, "fromAgentId"), &agent) != 0 ||
 		    strcmp(agent_state(agent), "active") != 0 ||
-		    agent_address(r, agent, &peer) != 0 ||
-		    remote_ask(r, &peer,
-			       &(struct request){ .target = "/paddock/volumes/persistent" },
-			       &list) != 0)
+		    volume_ask_agent(r, agent, &list) != 0)
 			break;
 		if (doc_find(value_at(list, "volumes"), "id", id) == NULL)
 			return;
@@ -211,16 +208,12 @@ void volumes_name_users(struct remote *r, const json_t *agent, const json_t *ins
 {
 	json_auto_t *volumes = volumes_on(agent), *seen = json_object(), *list = NULL,
 		    *queue = NULL;
-	struct peer peer;
 
+	/* A cluster need not have a scheduler of services. */
 	if (json_array_size(volumes) > 0 && strcmp(agent_state(agent), "active") != 0)
-		pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/queue" }, &queue),
-			  "a cluster need not have a scheduler of services");
-	if (json_array_size(volumes) > 0 && agent_address(r, agent, &peer) == 0)
-		pk_ignore(remote_ask(r, &peer,
-				     &(struct request){ .target = "/paddock/volumes/persistent" },
-				     &list),
-			  "the volume's id names an owner too");
+		queue = app_peek(r, APP_QUEUE);
+	if (json_array_size(volumes) > 0)
+		pk_ignore(volume_ask_agent(r, agent, &list), "the volume's id names an owner too");
 	DOC_EACH (each, volumes) {
 		const char *owner = value_text_or(
 			doc_find(value_at(list, "volumes"), "id", value_str(each.at, "id")),
@@ -299,10 +292,8 @@ static int cancel(struct remote *r, const json_t *running, json_t **move)
 /* Returns owned: the set of a shared volume that the app of this id mounts, or else the word. */
 static char *holder_for(struct remote *r, const char *word)
 {
-	json_auto_t *answer = NULL;
+	json_auto_t *answer = app_peek(r, "/v2/volumes");
 
-	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &answer),
-		  "the word need not name an app");
 	DOC_EACH (each, value_at(answer, "persistent"))
 		if (value_at(each.at, "users") != NULL && volumes_is_of(each.at, word))
 			return pk_strdup(value_str(each.at, "owner"));

@@ -32,6 +32,7 @@ static void survey_release(struct survey *s)
 	json_decref(s->usage);
 	json_decref(s->scheduler);
 }
+#define survey_auto_t __attribute__((cleanup(survey_release))) struct survey
 
 /* ---- listing ---- */
 
@@ -42,6 +43,16 @@ static void note_gap(struct remote *r, struct survey *s, const char *server)
 		return;
 	cli_note("The external volumes of %s are missing: %s", server, r->err.text);
 	s->gaps++;
+}
+
+int volume_ask_agent(struct remote *r, const json_t *agent, json_t **answer)
+{
+	struct peer peer;
+
+	if (agent_address(r, agent, &peer) != 0)
+		return r->err.code;
+	return remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
+			  answer);
 }
 
 static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, json_t *external)
@@ -55,9 +66,7 @@ static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, j
 		note_gap(r, s, agent_name(agent));
 	else
 		volumes_add_of_agent(external, agent, value_at(answer, "volumes"));
-	if (r->status == 200 &&
-	    remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
-		       &usage) == 0)
+	if (r->status == 200 && volume_ask_agent(r, agent, &usage) == 0)
 		json_object_set(s->usage, value_str(agent, "id"), value_at(usage, "volumes"));
 }
 
@@ -114,13 +123,12 @@ static int survey_take(struct remote *r, struct survey *s)
 
 int volume_list_all(struct remote *r, json_t **all)
 {
-	struct survey s;
-	int rc = survey_take(r, &s);
+	survey_auto_t s = { 0 };
 
-	if (rc == 0)
-		*all = json_incref(s.volumes);
-	survey_release(&s);
-	return rc;
+	if (survey_take(r, &s) != 0)
+		return r->err.code;
+	*all = json_incref(s.volumes);
+	return 0;
 }
 
 #define HEADINGS "name kind state owner node size used"
@@ -148,20 +156,18 @@ static void print_volumes(const json_t *volumes)
 	struct table t = table_new(with_numbers ? HEADINGS " number" : HEADINGS);
 
 	DOC_EACH (each, volumes) {
+		double size_mb = value_real(each.at, "size_mb");
+
 		table_text(&t, value_str(each.at, "name"));
 		table_text(&t, value_text_or(each.at, "driver", value_str(each.at, "kind")));
 		table_text(&t, state_word(each.at));
 		table_members(&t, each.at, "owner node");
-		table_text(&t, value_at(each.at, "size_mb") != NULL
-				       ? amount_size(value_real(each.at, "size_mb")).text
-				       : "");
-		char used[32] = "";
-
-		if (value_at(each.at, "used_mb") != NULL && value_real(each.at, "size_mb") > 0)
-			snprintf(used, sizeof(used), "%.0f%%",
-				 100 * value_real(each.at, "used_mb") /
-					 value_real(each.at, "size_mb"));
-		table_text(&t, used);
+		table_text(&t,
+			   value_at(each.at, "size_mb") != NULL ? amount_size(size_mb).text : "");
+		if (value_at(each.at, "used_mb") != NULL && size_mb > 0)
+			table_cell(&t, "%.0f%%", 100 * value_real(each.at, "used_mb") / size_mb);
+		else
+			table_text(&t, "");
 		if (with_numbers)
 			member_add_cell(&t, member_number(each.at));
 	}
@@ -175,19 +181,17 @@ static void print_volumes(const json_t *volumes)
 
 int cmd_volume_list(struct remote *r)
 {
+	survey_auto_t s = { 0 };
+
 	if (r->cli->set.volume_deleted)
 		return deleted_list(r);
-	struct survey s;
-	int rc = survey_take(r, &s);
-
-	if (rc == 0 && r->cli->set.json)
+	if (survey_take(r, &s) != 0)
+		return r->err.code;
+	if (r->cli->set.json)
 		doc_print(s.volumes);
-	else if (rc == 0)
+	else
 		print_volumes(s.volumes);
-	if (rc == 0 && s.gaps > 0)
-		rc = CLI_FAILED;
-	survey_release(&s);
-	return rc;
+	return s.gaps > 0 ? CLI_FAILED : 0;
 }
 
 /* ---- checks before anything is removed ---- */
@@ -234,25 +238,20 @@ static int check_external(struct remote *r, const struct survey *s, const json_t
 /* The scheduler never releases a reservation that an import has left alone, so wipe_instance would do nothing. */
 static int check_not_stray(struct remote *r, const json_t *volume)
 {
-	json_auto_t *import = NULL;
+	json_auto_t *import = app_peek(r, "/v2/import");
 	pk_text_auto_t *id = pk_asprintf("reservation:%s", value_str(volume, "instance"));
-	int rc = 0;
 
-	if (remote_scheduler(r, &(struct request){ .target = "/v2/import" }, &import) == 0 &&
-	    doc_find(value_at(import, "unknown"), "id", id) != NULL)
-		rc = pk_err_set(&r->err, PK_EEXIST,
-				"%s was left alone by an import: paddock import confirm %s "
-				"destroys it",
-				value_str(volume, "name"), id);
-	return rc;
+	if (doc_find(value_at(import, "unknown"), "id", id) == NULL)
+		return 0;
+	return pk_err_set(&r->err, PK_EEXIST,
+			  "%s was left alone by an import: paddock import confirm %s destroys it",
+			  value_str(volume, "name"), id);
 }
 
 static int check_not_moving(struct remote *r, const json_t *volume)
 {
-	json_auto_t *answer = NULL;
+	json_auto_t *answer = app_peek(r, "/v2/volumes/moves"); /* Marathon has no moves */
 
-	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes/moves" }, &answer),
-		  "Marathon has no moves");
 	DOC_EACH (move, value_at(answer, "moves")) {
 		/* The side that has an instance can be wiped, which ends the move. */
 		const char *side = value_is(move.at, "state", "starting") ? "from" : "to";
@@ -396,13 +395,19 @@ static int wipe_instance(struct remote *r, const json_t *volume)
 	return r->status == 404 ? 0 : rc; /* as in wipe_task */
 }
 
+int volume_operate(struct remote *r, const char *type, const json_t *volume, const char *member,
+		   json_t *resource)
+{
+	return remote_master_call(r, type,
+				  json_pack("{s{ss} s[O]}", "agent_id", "value",
+					    value_str(volume, "agent_id"), member, resource),
+				  NULL);
+}
+
 static int destroy(struct remote *r, const json_t *volume)
 {
-	return remote_master_call(r, "DESTROY_VOLUMES",
-				  json_pack("{s{ss} s[O]}", "agent_id", "value",
-					    value_str(volume, "agent_id"), "volumes",
-					    value_at(volume, "resource")),
-				  NULL);
+	return volume_operate(r, "DESTROY_VOLUMES", volume, "volumes",
+			      value_at(volume, "resource"));
 }
 
 /* The scheduler would otherwise wait for the volume for ever. */
@@ -420,13 +425,9 @@ static int give_up(struct remote *r, const json_t *volume)
 static bool is_destroyed(struct remote *r, const json_t *volume)
 {
 	json_auto_t *agent = NULL, *answer = NULL, *listed = json_array();
-	struct peer peer;
 
 	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0 ||
-	    agent_address(r, agent, &peer) != 0 ||
-	    (remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
-			&answer) != 0 &&
-	     r->status != 404))
+	    (volume_ask_agent(r, agent, &answer) != 0 && r->status != 404))
 		return false;
 	volumes_add_persistent(listed, agent, NULL);
 	json_array_extend(listed, value_at(answer, "volumes"));
@@ -495,24 +496,24 @@ int cmd_volume_release(struct remote *r)
 
 int cmd_volume_rm(struct remote *r)
 {
+	const struct cli_settings *set = &r->cli->set;
 	json_auto_t *chosen = json_array();
 	const json_t *node = NULL;
-	struct survey s;
-	int rc = survey_take(r, &s);
+	survey_auto_t s = { 0 };
 
-	if (rc == 0 && r->cli->set.volume_node != NULL &&
-	    (node = agent_pick(s.agents, r->cli->set.volume_node, &r->err)) == NULL)
-		rc = r->err.code;
-	if (rc == 0)
-		rc = choose(r, &s, node, chosen);
-	DOC_EACH (each, rc == 0 ? chosen : NULL) {
-		if (rc == 0 && !r->cli->set.volume_forget && loss_note_volume(r, each.at))
-			rc = loss_confirm(r, value_str(each.at, "name"));
-	}
-	for (size_t i = 0; rc == 0 && i < json_array_size(chosen); i++)
-		rc = remove_volume(r, &s, json_array_get(chosen, i), node);
-	if (rc == 0 && r->cli->set.json)
+	if (survey_take(r, &s) != 0 ||
+	    (set->volume_node != NULL &&
+	     (node = agent_pick(s.agents, set->volume_node, &r->err)) == NULL) ||
+	    choose(r, &s, node, chosen) != 0)
+		return r->err.code;
+	DOC_EACH (each, chosen)
+		if (!set->volume_forget && loss_note_volume(r, each.at) &&
+		    loss_confirm(r, value_str(each.at, "name")) != 0)
+			return r->err.code;
+	DOC_EACH (each, chosen)
+		if (remove_volume(r, &s, each.at, node) != 0)
+			return r->err.code;
+	if (set->json)
 		doc_print(chosen);
-	survey_release(&s);
-	return rc;
+	return 0;
 }

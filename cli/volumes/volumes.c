@@ -45,12 +45,11 @@ static const json_t *framework_for(const json_t *frameworks, const char *maker, 
 static void read_marathon_id(json_t *volume, const char *id)
 {
 	const char *last = strrchr(id, '#');
-	char *owner = pk_asprintf("/%.*s", (int)strcspn(id, "#"), id);
+	pk_text_auto_t *owner = pk_asprintf("/%.*s", (int)strcspn(id, "#"), id);
 
 	for (char *c = owner; (c = strchr(c, '_')) != NULL;)
 		*c = '/';
 	set_text(volume, "owner", owner);
-	free(owner);
 	if (last != NULL && strlen(last + 1) == UUID_LEN)
 		json_object_set_new(volume, "name",
 				    json_stringn(id, strlen(id) - UUID_LEN + SHORT_UUID_LEN));
