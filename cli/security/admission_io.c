@@ -43,15 +43,16 @@ static int include_ca(json_t *policy, const char *policy_file, struct pk_err *er
 		return 0;
 	int prefix = *ca != '/' && slash != NULL ? (int)(slash + 1 - policy_file) : 0;
 	pk_text_auto_t *path = pk_asprintf("%.*s%s", prefix, policy_file, ca);
-	int rc = pk_file_read(path, CA_BYTES_MAX, &text, err);
 
-	if (rc == 0 && strstr(pk_buf_str(&text), "PRIVATE KEY") != NULL)
-		rc = pk_err_set(err, PK_ESTATE,
-				"%s contains a key: name a file with only the certificate", path);
-	if (rc == 0)
-		json_object_set_new(value_at(policy, "webhook"), "ca",
-				    value_string(pk_buf_str(&text)));
-	return rc == 0 ? 0 : pk_err_wrap(err, "webhook.ca");
+	if (pk_file_read(path, CA_BYTES_MAX, &text, err) != 0)
+		return pk_err_wrap(err, "webhook.ca");
+	if (strstr(pk_buf_str(&text), "PRIVATE KEY") != NULL)
+		return pk_err_set(
+			err, PK_ESTATE,
+			"webhook.ca: %s contains a key: name a file with only the certificate",
+			path);
+	json_object_set_new(value_at(policy, "webhook"), "ca", value_string(pk_buf_str(&text)));
+	return 0;
 }
 
 static json_t *parse_policy(struct pk_bytes text, struct pk_err *err)

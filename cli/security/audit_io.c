@@ -12,6 +12,7 @@
 #include "cli/moment_io.h"
 #include "cli/table.h"
 
+#define SETTINGS     "/audit/v1/settings"
 #define READING_MS   600000 /* a year of records may have to be read */
 #define OBJECT_BYTES 100
 
@@ -73,14 +74,12 @@ static int search(struct remote *r)
 	add_parameter(&target, "node", set->audit_node);
 	add_parameter(&target, "text", set->audit_text);
 	add_parameter(&target, "refused", set->audit_refused ? "true" : NULL);
-	int rc = add_moment(r, &target, "since", set->audit_since);
-	if (rc == 0)
-		rc = add_moment(r, &target, "until", set->audit_until);
-	if (rc == 0)
-		rc = remote_gateway(r,
-				    &(struct request){ .target = pk_buf_str(&target),
-						       .timeout_ms = READING_MS },
-				    &answer);
+	if (add_moment(r, &target, "since", set->audit_since) != 0 ||
+	    add_moment(r, &target, "until", set->audit_until) != 0)
+		return r->err.code;
+	const struct request q = { .target = pk_buf_str(&target), .timeout_ms = READING_MS };
+	int rc = remote_gateway(r, &q, &answer);
+
 	if (rc != 0)
 		return rc;
 	const json_t *records = value_at(answer, "records");
@@ -134,7 +133,7 @@ static int verify(struct remote *r)
 {
 	json_auto_t *results = json_array();
 	bool is_damaged = false, is_unchecked = false;
-	int rc = remote_gateway(r, &(struct request){ .target = "/audit/v1/settings" }, NULL);
+	int rc = remote_get(r, remote_gateway, NULL, SETTINGS);
 
 	if (rc != 0)
 		return rc;
@@ -174,19 +173,16 @@ static int add_setting(struct remote *r, json_t *change, const char *pair)
 static int settings(struct remote *r)
 {
 	const struct pk_strs *args = &r->cli->args;
-	struct request q = { .target = "/audit/v1/settings" };
 	json_auto_t *change = json_object(), *now = NULL;
 	int rc = 0;
 
 	for (size_t i = 1; rc == 0 && i < args->count; i++)
 		rc = add_setting(r, change, args->items[i]);
 	if (rc == 0 && args->count > 1)
-		rc = remote_gateway(
-			r,
-			&(struct request){ .method = "PATCH", .target = q.target, .json = change },
-			NULL);
+		rc = remote_gateway(r, &(struct request){ "PATCH", SETTINGS, .json = change },
+				    NULL);
 	if (rc == 0)
-		rc = remote_gateway(r, &q, &now);
+		rc = remote_get(r, remote_gateway, &now, SETTINGS);
 	if (rc == 0 && r->cli->set.json)
 		doc_print(now);
 	else if (rc == 0)

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "base/encode.h"
+#include "api/stamp.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/local/clients_io.h"
@@ -22,11 +22,12 @@ enum client_file { FILE_CA, FILE_PEM, FILE_PKCS12, FILE_PROPERTIES, FILE_COUNT }
 static const char *const file_names[FILE_COUNT] = { "ca.pem", "client.pem", "client.p12",
 						    "client.properties" };
 
-static const char *expiry_date(const json_t *client, char text[PK_TIME_TEXT_BYTES])
+static struct stamp expiry_date(const json_t *client)
 {
-	pk_ignore(pk_time_text(value_int(client, "expires") * 1000, text), "it returns text");
-	text[DATE_BYTES] = '\0';
-	return text;
+	struct stamp date = stamp_time(value_int(client, "expires") * 1000);
+
+	date.text[DATE_BYTES] = '\0';
+	return date;
 }
 
 /* Without --dir, the local cluster is meant only if there are no keys of a cluster of machines. */
@@ -127,7 +128,6 @@ static int write_files(struct remote *r, const char *dir, const json_t *answer, 
 static void say_usage(const char *name, const char *dir, const json_t *answer)
 {
 	struct pk_buf text = PK_BUF_INIT;
-	char date[PK_TIME_TEXT_BYTES];
 
 	pk_buf_printf(&text,
 		      "The certificate %s of %s is valid until %s.\n\n"
@@ -135,7 +135,7 @@ static void say_usage(const char *name, const char *dir, const json_t *answer)
 		      "in an ACL       x509:CN=%s,OU=" TRUST_CLIENT_UNIT ",O=paddock\n"
 		      "PEM with key    %s/%s\n\n"
 		      "A Java client needs these properties, which are in %s/%s:\n",
-		      value_str(answer, "id"), name, expiry_date(answer, date),
+		      value_str(answer, "id"), name, expiry_date(answer).text,
 		      value_str(answer, "servers"), name, dir, file_names[FILE_PEM], dir,
 		      file_names[FILE_PROPERTIES]);
 	add_java_settings(dir, "(see that file)", &text);
@@ -174,7 +174,6 @@ static const char *state_of(const json_t *doc, const json_t *client)
 
 int cmd_client_list(struct remote *r)
 {
-	char date[PK_TIME_TEXT_BYTES];
 	const char *id;
 	json_t *client;
 	bool is_local;
@@ -198,7 +197,7 @@ int cmd_client_list(struct remote *r)
 	json_object_foreach (value_at(doc, "clients"), id, client) {
 		table_text(&t, value_str(client, "name"));
 		table_text(&t, id);
-		table_text(&t, expiry_date(client, date));
+		table_text(&t, expiry_date(client).text);
 		table_text(&t, state_of(doc, client));
 	}
 	table_print(&t, "There are no client certificates; paddock client add NAME makes one.");

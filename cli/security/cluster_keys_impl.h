@@ -20,6 +20,7 @@ const char *secrets_folder(const struct remote *r);
 bool secrets_has(const struct remote *r, const char *name);
 PK_CHECKED int secrets_require(struct remote *r, const char *name);
 PK_CHECKED int secrets_load(struct remote *r, const char *name, struct pk_buf *out);
+PK_CHECKED int secrets_load_line(struct remote *r, const char *name, struct pk_buf *out);
 PK_CHECKED int secrets_store(struct remote *r, const char *name, const struct pk_buf *content);
 
 /* ---- secure_folder_io.c ---- */

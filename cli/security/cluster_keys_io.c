@@ -55,13 +55,16 @@ static const char *context_folder(void)
 	return *folder.text != '\0' ? folder.text : NULL;
 }
 
+/* Returns the folder that the user has named, or NULL. */
+static const char *named_folder(const struct remote *r)
+{
+	return r->cli->set.secrets != NULL ? r->cli->set.secrets : cli_variable("PADDOCK_SECRETS");
+}
+
 const char *secrets_folder(const struct remote *r)
 {
-	const char *named = r->cli->set.secrets != NULL ? r->cli->set.secrets
-							: cli_variable("PADDOCK_SECRETS");
-
-	if (named != NULL)
-		return named;
+	if (named_folder(r) != NULL)
+		return named_folder(r);
 	if (!is_about_nodes(r->cli) || access(DEFAULT_FOLDER, F_OK) == 0 ||
 	    access(CONTEXT_MACHINE_DIR, R_OK) == 0 || context_folder() == NULL)
 		return DEFAULT_FOLDER;
@@ -103,6 +106,14 @@ int secrets_load(struct remote *r, const char *name, struct pk_buf *out)
 	return pk_file_read(path_of(r, name).text, SEED_BYTES_MAX, out, &r->err);
 }
 
+int secrets_load_line(struct remote *r, const char *name, struct pk_buf *out)
+{
+	int rc = secrets_load(r, name, out);
+
+	out->len = pk_text_line(pk_buf_bytes(out)).len;
+	return rc;
+}
+
 int secrets_store(struct remote *r, const char *name, const struct pk_buf *content)
 {
 	return pk_file_replace(path_of(r, name).text, pk_buf_bytes(content), 0600, true, &r->err);
@@ -111,8 +122,7 @@ int secrets_store(struct remote *r, const char *name, const struct pk_buf *conte
 /* Returns the administrator's security directory of a control machine, if that is what the command means. */
 static const char *machine_dir(const struct remote *r)
 {
-	bool named = r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL;
-	const char *dir = named ? secrets_folder(r) : CONTEXT_MACHINE_DIR;
+	const char *dir = named_folder(r) != NULL ? named_folder(r) : CONTEXT_MACHINE_DIR;
 
 	if (secrets_has(r, "admin.pem") ||
 	    access(secrets_path(dir, "identity.pem").text, R_OK) != 0)
@@ -123,14 +133,14 @@ static const char *machine_dir(const struct remote *r)
 /* Both clusters may have a node of the name that the command is about to reset. With --yes, nobody reads a warning. */
 static int check_other_context(struct remote *r)
 {
-	static bool
-		is_checked; /* A rotation logs in again, while its folder is ahead of the context. */
+	/* A rotation logs in again, while its folder is ahead of the context. */
+	static bool is_checked;
 	pk_buf_auto_t admin = PK_BUF_INIT, ca = PK_BUF_INIT;
 	struct pk_err unused = PK_ERR_INIT;
 	struct context c;
 
-	if (is_checked || r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL ||
-	    !is_about_nodes(r->cli) || strcmp(secrets_folder(r), DEFAULT_FOLDER) != 0 ||
+	if (is_checked || named_folder(r) != NULL || !is_about_nodes(r->cli) ||
+	    strcmp(secrets_folder(r), DEFAULT_FOLDER) != 0 ||
 	    context_load(&c, cli_variable("PADDOCK_CONTEXT"), &unused) != 0)
 		return 0;
 	bool differs = !c.by_host_name && c.ca_file != NULL &&
@@ -195,11 +205,10 @@ static int create_open(struct remote *r)
 	    secrets_store(r, "admin.pem", &admin) != 0 ||
 	    trust_random(TRUST_KEY_GROUPS, &key, &r->err) != 0 ||
 	    secrets_store(r, "cluster.key", &key) != 0 || secrets_store(r, "ca.pem", &ca) != 0)
-		rc = r->err.code;
-	else
-		cli_note("A new cluster: its keys are in %s. Keep that directory safe.",
-			 path_of(r, "").text);
-	return rc;
+		return r->err.code;
+	cli_note("A new cluster: its keys are in %s. Keep that directory safe.",
+		 path_of(r, "").text);
+	return 0;
 }
 
 json_t *secrets_index(struct remote *r)
@@ -219,9 +228,8 @@ json_t *secrets_index(struct remote *r)
 char *secrets_context_with_node(const char *name, const char *address)
 {
 	pk_strs_auto_t contexts = context_names();
-	char *found = NULL;
 
-	for (size_t i = 0; found == NULL && i < contexts.count; i++) {
+	for (size_t i = 0; i < contexts.count; i++) {
 		const struct secrets_path folder = folder_of_context(contexts.items[i]);
 		pk_text_auto_t *path = pk_asprintf("%s/nodes.json", folder.text);
 		json_auto_t *index = *folder.text != '\0' ? json_load_file(path, 0, NULL) : NULL;
@@ -229,9 +237,9 @@ char *secrets_context_with_node(const char *name, const char *address)
 			json_object_get(value_at(index, "names"), name));
 
 		if (other != NULL && strcmp(other, address) != 0)
-			found = pk_strdup(contexts.items[i]);
+			return pk_strdup(contexts.items[i]);
 	}
-	return found;
+	return NULL;
 }
 
 static int write_nodes(struct remote *r, const json_t *doc)
@@ -374,16 +382,15 @@ static int add_key_or_token(struct remote *r, json_t *seed)
 	const struct trust_claim claim = { seed_number(seed, "number"), seed_text(seed, "address"),
 					   value_text_or(seed, "replace", "") };
 	pk_buf_auto_t key = PK_BUF_INIT;
-	int rc = secrets_load(r, "cluster.key", &key);
 
-	key.len = pk_text_line(pk_buf_bytes(&key)).len;
+	if (secrets_load_line(r, "cluster.key", &key) != 0)
+		return r->err.code;
+	if (seed_text(seed, "join") == NULL)
+		return offer(r, seed, "cluster.key", pk_buf_bytes(&key));
 	struct trust_text token = trust_token(pk_buf_str(&key), &claim,
 					      net_wall_ms() / 1000 + TOKEN_LIFE_S);
-	if (rc == 0 && seed_text(seed, "join") != NULL)
-		rc = offer(r, seed, "token", pk_bytes_str(token.text));
-	else if (rc == 0)
-		rc = offer(r, seed, "cluster.key", pk_buf_bytes(&key));
-	return rc;
+
+	return offer(r, seed, "token", pk_bytes_str(token.text));
 }
 
 /* Images from before run.auto refuse the key, so run.auto=false leaves it out of the seed. A copy of a
@@ -461,15 +468,13 @@ static int enrol_locked(struct remote *r, json_t *seed)
 	    check_kind(r, seed) != 0)
 		return r->err.code;
 	json_auto_t *doc = secrets_index(r);
-	int rc = doc != NULL ? record(r, doc, seed) : r->err.code;
-	if (rc == 0)
-		rc = secrets_has(r, SECRETS_CLUSTER_ID) ? add_secure_credentials(r, seed)
-							: add_credentials(r, seed);
-	if (rc == 0) {
-		record_name(doc, seed);
-		rc = write_nodes(r, doc);
-	}
-	return rc;
+
+	if (doc == NULL || record(r, doc, seed) != 0 ||
+	    (secrets_has(r, SECRETS_CLUSTER_ID) ? add_secure_credentials(r, seed)
+						: add_credentials(r, seed)) != 0)
+		return r->err.code;
+	record_name(doc, seed);
+	return write_nodes(r, doc);
 }
 
 int secrets_enrol(struct remote *r, json_t *seed)

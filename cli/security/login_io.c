@@ -88,14 +88,10 @@ static bool is_fingerprint(const char *typed, const char *hex)
 
 static bool is_confirmed(const char *fingerprint)
 {
-	pk_buf_auto_t answer = PK_BUF_INIT;
-
 	cli_note("The cluster's certificate authority has the SHA-256 fingerprint");
 	cli_note("  %s", fingerprint);
 	cli_note("On a control machine, sudo paddock context shows the true one.");
-
-	return terminal_ask("Are they the same? [y/N] ", &answer) &&
-	       tolower((unsigned char)*pk_buf_str(&answer)) == 'y';
+	return terminal_agrees("Are they the same? [y/N] ");
 }
 
 /* Appends those of the offered authorities that the person vouches for. */
@@ -130,15 +126,15 @@ static int trust_on_confirmation(struct login *l)
 {
 	pk_buf_auto_t offered = PK_BUF_INIT, chosen = PK_BUF_INIT;
 	char path[64];
-	int rc = fetch_authorities(l, &offered);
 
-	if (rc == 0)
-		rc = choose_authorities(l, pk_buf_str(&offered), &chosen);
-	if (rc == 0 && ((l->ca_fd = memfd_create("ca.pem", MFD_CLOEXEC)) < 0 ||
-			write(l->ca_fd, chosen.data, chosen.len) != (ssize_t)chosen.len))
-		rc = pk_err_set(&l->r->err, PK_EIO, "a file in memory: %s", strerror(errno));
+	if (fetch_authorities(l, &offered) != 0 ||
+	    choose_authorities(l, pk_buf_str(&offered), &chosen) != 0)
+		return l->r->err.code;
+	l->ca_fd = memfd_create("ca.pem", MFD_CLOEXEC);
+	if (l->ca_fd < 0 || write(l->ca_fd, chosen.data, chosen.len) != (ssize_t)chosen.len)
+		return pk_err_set(&l->r->err, PK_EIO, "a file in memory: %s", strerror(errno));
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", l->ca_fd);
-	return rc == 0 ? try_trusting(l, path, false) : rc;
+	return try_trusting(l, path, false);
 }
 
 /* Leaves l->r with a verified connection, and with the probe's status. `before` may be empty. */
@@ -183,31 +179,15 @@ static int ask_for_token(struct remote *r, const char *member, const char *secre
 	return rc;
 }
 
-static int choose_user(struct remote *r, const char *user_before)
-{
-	const char *known = r->cli->set.login_user != NULL ? r->cli->set.login_user : user_before;
-	pk_buf_auto_t user = PK_BUF_INIT;
-	int rc = 0;
-
-	if (known != NULL)
-		pk_buf_add_str(&user, known);
-	else if (!terminal_ask("User: ", &user) || user.len == 0)
-		rc = pk_err_set(&r->err, PK_EINVAL, "say who you are: give --user NAME, or --sso");
-	if (rc == 0)
-		r->context.user = pk_strdup(pk_buf_str(&user));
-	return rc;
-}
-
 static int log_in_by_password(struct remote *r)
 {
 	pk_buf_auto_t password = PK_BUF_INIT;
 	pk_text_auto_t *what = pk_asprintf("Password of %s", r->context.user);
-	int rc = password_read(r->cli->set.password_file, what, false, &password, &r->err);
 
-	if (rc == 0)
-		rc = ask_for_token(r, "password", pk_buf_str(&password),
-				   "the user or the password is wrong");
-	return rc;
+	if (password_read(r->cli->set.password_file, what, false, &password, &r->err) != 0)
+		return r->err.code;
+	return ask_for_token(r, "password", pk_buf_str(&password),
+			     "the user or the password is wrong");
 }
 
 /* Returns an owned token that proves the possession of the key; or NULL with r->err. */
@@ -247,9 +227,13 @@ static int log_in_by_key(struct remote *r, const char *key_file)
 static int log_in_by_name(struct remote *r, const struct context *before)
 {
 	const struct cli_settings *set = &r->cli->set;
+	const char *known = set->login_user != NULL ? set->login_user : before->user;
+	pk_buf_auto_t typed = PK_BUF_INIT;
 
-	if (choose_user(r, before->user) != 0)
-		return r->err.code;
+	if (known == NULL && (!terminal_ask("User: ", &typed) || typed.len == 0))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "say who you are: give --user NAME, or --sso");
+	r->context.user = pk_strdup(known != NULL ? known : pk_buf_str(&typed));
 	if (set->private_key != NULL)
 		return log_in_by_key(r, set->private_key);
 	if (set->password_file == NULL && before->key_file != NULL && before->user != NULL &&
@@ -280,13 +264,13 @@ static int log_in_by_browser(struct remote *r)
 			 value_str(provider, "config.start_flow_url"));
 		count++;
 	}
-	int rc = count > 0
-			 ? password_read(r->cli->set.password_file, "Token", false, &token, &r->err)
-			 : pk_err_set(&r->err, PK_ESTATE,
-				      "this cluster has no single sign-on: give --user NAME");
-	if (rc == 0)
-		r->context.token = pk_strdup(pk_buf_str(&token));
-	return rc;
+	if (count == 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this cluster has no single sign-on: give --user NAME");
+	if (password_read(r->cli->set.password_file, "Token", false, &token, &r->err) != 0)
+		return r->err.code;
+	r->context.token = pk_strdup(pk_buf_str(&token));
+	return 0;
 }
 
 static int log_in_by_certificate(struct remote *r)

@@ -37,16 +37,21 @@ bool terminal_has_person(void)
 	return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
 
-int terminal_confirm(struct pk_err *err, const char *sentence)
+bool terminal_agrees(const char *prompt)
 {
 	pk_buf_auto_t line = PK_BUF_INIT;
 
+	return terminal_ask(prompt, &line) && strspn(pk_buf_str(&line), "yY") > 0;
+}
+
+int terminal_confirm(struct pk_err *err, const char *sentence)
+{
 	if (!terminal_has_person())
 		return 0;
 	fputs(sentence, stderr);
-	bool agrees = terminal_ask(" Go on? [y/N] ", &line) && strspn(pk_buf_str(&line), "yY") > 0;
-
-	return agrees ? 0 : pk_err_set(err, PK_ESTATE, "not confirmed; nothing was changed");
+	if (terminal_agrees(" Go on? [y/N] "))
+		return 0;
+	return pk_err_set(err, PK_ESTATE, "not confirmed; nothing was changed");
 }
 
 /* Ctrl-C must not leave the terminal without echo. */
@@ -108,17 +113,16 @@ int password_read(const char *file, const char *what, bool repeat, struct pk_buf
 			      : from_terminal(what, repeat, &line, err);
 	struct pk_bytes password = pk_buf_bytes(&line);
 
-	if (rc == 0)
-		rc = pk_text_unmark(&password, err);
-	if (rc == 0 && password.len == 0)
-		rc = pk_err_set(err, PK_EINVAL, "%s: it is empty", what);
-	if (rc == 0 && line.len > PASSWORD_BYTES_MAX)
-		rc = pk_err_set(err, PK_EINVAL, "%s: it is longer than %d bytes", what,
-				PASSWORD_BYTES_MAX);
-	if (rc == 0 && memchr(password.data, '\0', password.len) != NULL)
-		rc = pk_err_set(err, PK_EINVAL, "%s: it has a NUL byte; save the file as UTF-8",
-				what);
-	if (rc == 0)
-		pk_buf_add_bytes(out, password);
-	return rc;
+	if (rc != 0 || pk_text_unmark(&password, err) != 0)
+		return err->code;
+	if (password.len == 0)
+		return pk_err_set(err, PK_EINVAL, "%s: it is empty", what);
+	if (line.len > PASSWORD_BYTES_MAX)
+		return pk_err_set(err, PK_EINVAL, "%s: it is longer than %d bytes", what,
+				  PASSWORD_BYTES_MAX);
+	if (memchr(password.data, '\0', password.len) != NULL)
+		return pk_err_set(err, PK_EINVAL, "%s: it has a NUL byte; save the file as UTF-8",
+				  what);
+	pk_buf_add_bytes(out, password);
+	return 0;
 }

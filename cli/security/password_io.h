@@ -19,6 +19,8 @@ PK_CHECKED int password_read(const char *file, const char *what, bool repeat, st
 			     struct pk_err *err);
 /* Shows the prompt on the terminal, and appends the line that is typed. Returns false without a terminal. */
 bool terminal_ask(const char *prompt, struct pk_buf *out);
+/* Asks as terminal_ask does, and returns whether the answer is yes. */
+bool terminal_agrees(const char *prompt);
 /* Returns whether a person would see a question, and could answer it. */
 bool terminal_has_person(void);
 /* Asks a person for yes or no, and returns PK_ESTATE for no. A script has said what it wants by its command line. */

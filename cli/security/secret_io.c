@@ -5,7 +5,7 @@
 
 #include "api/secret_name.h"
 #include "api/secret_users.h"
-#include "base/encode.h"
+#include "api/stamp.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/apps/app_io.h"
@@ -67,12 +67,11 @@ static void add_users(const json_t *users, struct pk_buf *out)
 static int restart(struct remote *r, const json_t *user)
 {
 	json_t *definition = value_at(user, "definition");
-	char now[PK_TIME_TEXT_BYTES];
 
 	if (value_is(user, "kind", "app"))
 		return app_restart(r, value_str(user, "id"));
 	json_object_set_new(value_ensure(definition, "labels", json_object()), RESTARTED_LABEL,
-			    json_string(pk_time_text(net_wall_ms(), now)));
+			    json_string(stamp_time(net_wall_ms()).text));
 	return app_deploy(r, definition, "is restarted");
 }
 
@@ -213,13 +212,10 @@ int cmd_secret_set(struct remote *r)
 			&r->err, PK_EINVAL,
 			"other users can read a command line: give only the name, and then "
 			"type the value, pipe it in, or use --file");
-	int rc = secret_name_check(name_of(r), &r->err);
-	if (rc == 0)
-		rc = read_value(r, &value);
-	if (rc == 0)
-		note_invisible_bytes(&value);
-	if (rc == 0)
-		rc = store(r, pk_bytes(pk_buf_str(&value), value.len), &created);
+	if (secret_name_check(name_of(r), &r->err) != 0 || read_value(r, &value) != 0)
+		return r->err.code;
+	note_invisible_bytes(&value);
+	int rc = store(r, pk_bytes(pk_buf_str(&value), value.len), &created);
 	if (rc != 0)
 		return rc;
 	if (r->cli->set.json)

@@ -4,7 +4,6 @@
 #include "api/client/context_io.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/machines/founders_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "seed/credentials_io.h"
@@ -16,14 +15,6 @@
 /* This empty file keeps a later seed from changing the overlay of a cluster that began without encryption. */
 #define ENCRYPTION_MARK "overlay-encrypted"
 
-static int load_line(struct remote *r, const char *name, struct pk_buf *out)
-{
-	int rc = secrets_load(r, name, out);
-
-	out->len = pk_text_line(pk_buf_bytes(out)).len;
-	return rc;
-}
-
 static int issue_admin(struct remote *r, struct pk_bytes authority, struct pk_buf *out)
 {
 	return trust_issue(authority, &(struct trust_cert_request){ .kind = TRUST_KIND_ADMIN }, out,
@@ -32,25 +23,18 @@ static int issue_admin(struct remote *r, struct pk_bytes authority, struct pk_bu
 
 /* ---- a new folder ---- */
 
-static int require_empty(struct remote *r, const char *folder)
-{
-	static const char *const marks[] = { "ca.pem", "nodes.json" };
-
-	for (size_t i = 0; i < PK_COUNT(marks); i++)
-		if (secrets_has(r, marks[i]))
-			return pk_err_set(
-				&r->err, PK_EEXIST,
-				"%s holds the keys of a cluster already; name a new directory",
-				folder);
-	return pk_dir_make(folder, 0700, &r->err);
-}
-
 /* ca.pem is written last, so that an interrupted run can be repeated. */
-static int fill(struct remote *r, struct pk_buf *password)
+int secure_folder_create(struct remote *r, struct pk_buf *password)
 {
 	pk_buf_auto_t ca = PK_BUF_INIT, admin = PK_BUF_INIT;
 	struct cluster_keys keys = { 0 };
-	bool failed = cluster_keys_make(&keys, &r->err) != 0 ||
+
+	if (secrets_has(r, "ca.pem") || secrets_has(r, "nodes.json"))
+		return pk_err_set(&r->err, PK_EEXIST,
+				  "%s holds the keys of a cluster already; name a new directory",
+				  secrets_folder(r));
+	bool failed = pk_dir_make(secrets_folder(r), 0700, &r->err) != 0 ||
+		      cluster_keys_make(&keys, &r->err) != 0 ||
 		      trust_random(PASSWORD_GROUPS, password, &r->err) != 0 ||
 		      trust_certificates_of(pk_buf_bytes(&keys.authority), &ca, &r->err) != 0 ||
 		      issue_admin(r, pk_buf_bytes(&keys.authority), &admin) != 0 ||
@@ -64,11 +48,6 @@ static int fill(struct remote *r, struct pk_buf *password)
 
 	cluster_keys_release(&keys);
 	return failed ? r->err.code : 0;
-}
-
-int secure_folder_create(struct remote *r, struct pk_buf *password)
-{
-	return require_empty(r, secrets_folder(r)) == 0 ? fill(r, password) : r->err.code;
 }
 
 int cmd_cluster_create(struct remote *r)
@@ -103,9 +82,9 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 {
 	pk_buf_auto_t password = PK_BUF_INIT;
 	struct cluster_keys keys = { 0 };
-	bool failed = load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
+	bool failed = secrets_load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
 		      secrets_load(r, "authority.pem", &keys.authority) != 0 ||
-		      load_line(r, "cluster.key", &keys.key) != 0 ||
+		      secrets_load_line(r, "cluster.key", &keys.key) != 0 ||
 		      seed_store_check_keys(seed, &r->err) != 0 ||
 		      seed_store_check_files(seed, &r->err) != 0 ||
 		      credentials_issue(seed, &keys, &r->err) != 0;
@@ -114,7 +93,7 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 		value_ensure(seed, SHARED_ENCRYPTION_KEY, json_string("true"));
 	if (!failed && seed_text(seed, "tls.authority") != NULL &&
 	    seed_text(seed, "admin.password") == NULL && secrets_has(r, SECRETS_PASSWORD))
-		failed = load_line(r, SECRETS_PASSWORD, &password) != 0 ||
+		failed = secrets_load_line(r, SECRETS_PASSWORD, &password) != 0 ||
 			 seed_set(seed, "admin.password", pk_buf_str(&password), SEED_NEW,
 				  &r->err) != 0;
 	cluster_keys_release(&keys);
@@ -125,55 +104,29 @@ json_t *secure_folder_convert(struct remote *r)
 {
 	pk_buf_auto_t id = PK_BUF_INIT, password = PK_BUF_INIT, authority = PK_BUF_INIT;
 	char fresh[TRUST_NODE_ID_BYTES];
-	json_t *body = NULL;
-	bool failed = secrets_require(r, "authority.pem") != 0 ||
-		      secrets_load(r, "authority.pem", &authority) != 0;
 
-	if (!failed && !secrets_has(r, SECRETS_CLUSTER_ID)) {
+	if (secrets_require(r, "authority.pem") != 0 ||
+	    secrets_load(r, "authority.pem", &authority) != 0)
+		return NULL;
+	if (!secrets_has(r, SECRETS_CLUSTER_ID)) {
 		trust_node_id_make(fresh);
 		pk_buf_add_str(&id, fresh);
-		failed = trust_random(PASSWORD_GROUPS, &password, &r->err) != 0 ||
-			 secrets_store(r, SECRETS_PASSWORD, &password) != 0 ||
-			 secrets_store(r, SECRETS_CLUSTER_ID, &id) != 0;
-	} else if (!failed) {
-		failed = load_line(r, SECRETS_CLUSTER_ID, &id) != 0 ||
-			 load_line(r, SECRETS_PASSWORD, &password) != 0;
+		if (trust_random(PASSWORD_GROUPS, &password, &r->err) != 0 ||
+		    secrets_store(r, SECRETS_PASSWORD, &password) != 0 ||
+		    secrets_store(r, SECRETS_CLUSTER_ID, &id) != 0)
+			return NULL;
+	} else if (secrets_load_line(r, SECRETS_CLUSTER_ID, &id) != 0 ||
+		   secrets_load_line(r, SECRETS_PASSWORD, &password) != 0) {
+		return NULL;
 	}
-	if (!failed)
-		body = json_pack("{s:o, s:o, s:o}", "cluster_id", value_string(pk_buf_str(&id)),
-				 "password", value_string(pk_buf_str(&password)), "authority",
-				 value_string(pk_buf_str(&authority)));
-	return body;
+	return json_pack("{s:o, s:o, s:o}", "cluster_id", value_string(pk_buf_str(&id)), "password",
+			 value_string(pk_buf_str(&password)), "authority",
+			 value_string(pk_buf_str(&authority)));
 }
 
 /* ---- contexts ---- */
 
-/* Loads the context that has this identity, or else gives it a name that is free. Returns whether it is new. */
-static bool find_context(const char *folder, const char *identity, struct context *out)
-{
-	pk_strs_auto_t names = context_names();
-	bool found = false;
-
-	for (size_t i = 0; !found && i < names.count; i++) {
-		found = context_load(out, names.items[i], &PK_ERR_INIT) == 0 &&
-			out->identity_file != NULL && strcmp(out->identity_file, identity) == 0;
-		if (!found)
-			context_release(out);
-	}
-	const char *base = basename(folder);
-	base += strspn(base, ".");
-	for (int number = 1; out->name == NULL; number++) {
-		char *name = number == 1 ? pk_strdup(base) : pk_asprintf("%s-%d", base, number);
-
-		if (pk_strs_has(&names, name))
-			free(name);
-		else
-			out->name = name;
-	}
-	return !found;
-}
-
-/* Does as find_context for the key folder, and sets out->identity_file. */
+/* Loads the context that has the key folder's identity. If that `is_new`, it gets the identity and a name that is free. */
 static int find_own_context(struct remote *r, struct context *out, bool *is_new)
 {
 	pk_text_auto_t *folder = realpath(secrets_folder(r), NULL);
@@ -181,13 +134,28 @@ static int find_own_context(struct remote *r, struct context *out, bool *is_new)
 	if (folder == NULL)
 		return pk_err_sys(&r->err, errno, "%s", secrets_folder(r));
 	struct secrets_path identity = secrets_path(folder, "admin.pem");
-	*is_new = find_context(folder, identity.text, out);
-	if (*is_new)
-		out->identity_file = pk_strdup(identity.text);
+	pk_strs_auto_t names = context_names();
+	const char *base = basename(folder);
+
+	*is_new = false;
+	for (size_t i = 0; i < names.count; i++) {
+		if (context_load(out, names.items[i], &PK_ERR_INIT) == 0 &&
+		    out->identity_file != NULL && strcmp(out->identity_file, identity.text) == 0)
+			return 0;
+		context_release(out);
+	}
+	*is_new = true;
+	out->identity_file = pk_strdup(identity.text);
+	base += strspn(base, ".");
+	out->name = pk_strdup(base);
+	for (int number = 2; pk_strs_has(&names, out->name); number++) {
+		free(out->name);
+		out->name = pk_asprintf("%s-%d", base, number);
+	}
 	return 0;
 }
 
-static int save_context(struct remote *r, const char *gateway_port)
+void secrets_save_context(struct remote *r, const char *gateway_port)
 {
 	pk_strs_auto_t hosts = PK_STRS_INIT;
 	pk_buf_auto_t ca = PK_BUF_INIT;
@@ -209,15 +177,10 @@ static int save_context(struct remote *r, const char *gateway_port)
 	if (rc == 0 && is_new && (rc = context_use(c.name, &r->err)) == 0)
 		cli_note("The context %s is saved and in use: commands reach this cluster with %s.",
 			 c.name, c.identity_file);
-	context_release(&c);
-	return rc;
-}
-
-void secrets_save_context(struct remote *r, const char *gateway_port)
-{
-	if (save_context(r, gateway_port) != 0)
+	if (rc != 0)
 		cli_note("No context was saved (%s); paddock login ADDRESS saves one.",
 			 r->err.text);
+	context_release(&c);
 }
 
 int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
@@ -228,7 +191,6 @@ int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
 	int rc = find_own_context(r, &c, &is_new);
 
 	pk_strs_release(&c.gateways);
-	c.gateways = PK_STRS_INIT;
 	for (size_t i = 0; i < gateways->count; i++)
 		pk_strs_add(&c.gateways, pk_bytes_str(gateways->items[i]));
 	c.is_forwarded = true;
@@ -283,13 +245,12 @@ static int update_contexts(struct remote *r, const json_t *authorities, struct p
 
 /* ---- replaced keys ---- */
 
-static int store_text(struct remote *r, const char *name, const char *text)
+static int update_if_present(struct remote *r, const char *name, const char *text)
 {
 	pk_buf_auto_t content = PK_BUF_INIT;
 
 	pk_buf_add_str(&content, text);
-
-	return secrets_store(r, name, &content);
+	return secrets_has(r, name) ? secrets_store(r, name, &content) : 0;
 }
 
 /* Keeps what opens a node that is switched off now, so that it can still be reset. */
@@ -297,21 +258,20 @@ static int retire(struct remote *r, const json_t *authorities, const struct pk_b
 {
 	const char *id;
 	json_t *certificate;
-	int rc = 0;
 
 	json_object_foreach ((json_t *)authorities, id, certificate) {
 		struct pk_bytes ca = pk_bytes_str(json_string_value(certificate));
 		pk_text_auto_t *dir = pk_asprintf("%s/retired-%.8s", secrets_folder(r), id);
 
-		if (rc == 0 && trust_cert_is_signed_by(pk_buf_bytes(admin), ca) &&
+		if (trust_cert_is_signed_by(pk_buf_bytes(admin), ca) &&
 		    (pk_dir_make(dir, 0700, &r->err) != 0 ||
 		     pk_file_replace(secrets_path(dir, "ca.pem").text, ca, 0600, true, &r->err) !=
 			     0 ||
 		     pk_file_replace(secrets_path(dir, "admin.pem").text, pk_buf_bytes(admin), 0600,
 				     true, &r->err) != 0))
-			rc = r->err.code;
+			return r->err.code;
 	}
-	return rc;
+	return 0;
 }
 
 static int update_admin(struct remote *r, const json_t *authorities, const char *authority)
@@ -336,13 +296,11 @@ static int update_folder(struct remote *r, const json_t *trust_document, const j
 
 	if (authority == NULL || key == NULL)
 		return pk_err_set(&r->err, PK_EAGAIN, "the control machine lacks the present keys");
-	bool failed = secrets_store(r, "ca.pem", ca) != 0 ||
-		      update_admin(r, value_at(trust_document, "authorities.all"), authority) !=
-			      0 ||
-		      (secrets_has(r, "authority.pem") &&
-		       store_text(r, "authority.pem", authority) != 0) ||
-		      (secrets_has(r, "cluster.key") && store_text(r, "cluster.key", key) != 0);
-	return failed ? r->err.code : 0;
+	if (secrets_store(r, "ca.pem", ca) != 0 ||
+	    update_admin(r, value_at(trust_document, "authorities.all"), authority) != 0 ||
+	    update_if_present(r, "authority.pem", authority) != 0)
+		return r->err.code;
+	return update_if_present(r, "cluster.key", key);
 }
 
 int secure_folder_follow(struct remote *r, const json_t *trust_document, const json_t *secrets)
@@ -350,19 +308,17 @@ int secure_folder_follow(struct remote *r, const json_t *trust_document, const j
 	json_t *authorities = value_at(trust_document, "authorities.all"), *certificate;
 	pk_buf_auto_t ca = PK_BUF_INIT;
 	const char *id;
-	int rc = 0;
+	bool are_texts = true;
 
 	json_object_foreach (authorities, id, certificate) {
 		if (json_is_string(certificate))
 			pk_buf_add_str(&ca, json_string_value(certificate));
 		else
-			rc = PK_EPROTO;
+			are_texts = false;
 	}
-	if (rc != 0 || ca.len == 0)
-		rc = pk_err_set(&r->err, PK_EPROTO, "the trust document lists no authority");
-	if (rc == 0 && secrets_has(r, "admin.pem"))
-		rc = update_folder(r, trust_document, secrets, &ca);
-	if (rc == 0)
-		rc = update_contexts(r, authorities, pk_buf_bytes(&ca));
-	return rc;
+	if (!are_texts || ca.len == 0)
+		return pk_err_set(&r->err, PK_EPROTO, "the trust document lists no authority");
+	if (secrets_has(r, "admin.pem") && update_folder(r, trust_document, secrets, &ca) != 0)
+		return r->err.code;
+	return update_contexts(r, authorities, pk_buf_bytes(&ca));
 }

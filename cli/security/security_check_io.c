@@ -3,13 +3,13 @@
  *
  * Each port is first greeted in plain text and by TLS. The questions follow on each way that answers.
  */
+#include "cli/security/security_check_io.h"
+
 #include <stdio.h>
 
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/local/local_io.h"
-#include "cli/security/security_flags_io.h"
-#include "cli/security/security_store_io.h"
 #include "cli/security/security_teams.h"
 #include "cli/table.h"
 #include "recipes/election.h"
@@ -19,7 +19,6 @@
 #include "survey/survey_io.h"
 #include "zkproto/server_spec.h"
 
-#define SHOWN_MAX        4 /* examples in one finding */
 #define AT_ONCE_PER_HOST 2 /* more handshakes would starve the daemons of a small machine */
 #define CLOSE_ALL                                                                                  \
 	"paddock cluster init and paddock up --secure make a secure cluster, and paddock "         \
@@ -33,7 +32,7 @@ struct checked_port {
 	const char *kind, *name, *host;
 	uint16_t port;
 	const struct exposure *exposure; /* NULL: it speaks ZooKeeper's protocol */
-	json_t *open;                    /* the set of what answers */
+	json_t *open;                    /* each question that it answers, as key and as value */
 	bool reached;
 	bool speaks[2]; /* plain, TLS */
 	bool cut_short; /* a question got no answer */
@@ -186,14 +185,14 @@ static void on_answer(void *owner, void *checked_port, const struct outcome *o)
 	if (q->word != NULL && o->connected) {
 		if (o->body.len > 0 &&
 		    memmem(o->body.data, o->body.len, refusal, strlen(refusal)) == NULL)
-			value_set_add(d->open, q->word);
+			json_object_set_new(d->open, q->word, json_string(q->word));
 	} else if (o->head == NULL) {
 		d->cut_short = true;
 	} else if (exposure_is_answer(o->head->status)) {
 		pk_text_auto_t *text = pk_asprintf("%s %s", q->body != NULL ? "POST" : "GET",
 						   q->target);
 
-		value_set_add(d->open, text);
+		json_object_set_new(d->open, text, json_string(text));
 	}
 }
 
@@ -320,20 +319,16 @@ static void judge_nodes(struct check *c, struct checked_port *d)
 
 static void judge_checked_port(struct check *c, struct checked_port *d)
 {
-	json_auto_t *open = json_array();
-	const json_t *unused;
-	const char *what;
+	bool is_open = json_object_size(d->open) > 0;
 
-	json_object_foreach (d->open, what, unused)
-		json_array_append_new(open, json_string(what));
-	if (json_array_size(open) > 0)
-		add_finding(c, d, "answers without a login", json_incref(open),
+	if (is_open)
+		add_finding(c, d, "answers without a login", doc_values(d->open),
 			    d->exposure != NULL ? d->exposure->cure
 						: "4lw.commands.whitelist=ruok,srvr,isro leaves "
 						  "only the public words");
 	if (d->exposure == NULL)
 		judge_nodes(c, d);
-	else if (d->speaks[0] && json_array_size(open) == 0)
+	else if (d->speaks[0] && !is_open)
 		add_finding(c, d, "speaks HTTP without TLS", json_array(),
 			    "--security_dir in the mode enforce allows only TLS");
 	/* A port that ends the handshake for lack of a certificate is closed, but one that hangs is not known. */
@@ -387,14 +382,10 @@ static void judge_teams(struct check *c)
 static void print_finding(const json_t *f)
 {
 	pk_buf_auto_t examples = PK_BUF_INIT;
-	size_t count = value_count(f, "examples");
 
-	DOC_EACH (example, value_at(f, "examples"))
-		if (example.index < SHOWN_MAX)
-			pk_buf_printf(&examples, "%s %s", example.index == 0 ? ":" : ",",
-				      json_string_value(example.at));
-	if (count > SHOWN_MAX)
-		pk_buf_printf(&examples, " and %zu more", count - SHOWN_MAX);
+	if (value_count(f, "examples") > 0)
+		pk_buf_add_str(&examples, ": ");
+	security_add_examples(value_at(f, "examples"), &examples);
 	if (value_at(f, "port") != NULL)
 		cli_say("%s %s:%d (%s) %s%s", value_str(f, "kind"), value_str(f, "host"),
 			(int)value_int(f, "port"), value_str(f, "port_name"),

@@ -2,12 +2,11 @@
  * A machine's settings tell the flags of all its daemons. A paddock-node of this version reports those that matter, and an
  * older one shows them to an administrator. Without one, the daemons that can show their own flags are asked.
  */
-#include "cli/security/security_flags_io.h"
-
 #include "base/daemons.h"
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/machines/node_io.h"
+#include "cli/security/security_check_io.h"
 #include "cli/security/security_teams.h"
 #include "seed/shared.h"
 
@@ -71,41 +70,46 @@ static void add_gateway_flags(json_t *daemon, const json_t *info)
 			json_string(value_flag(info, "pages_are_apart") ? "false" : "true"));
 }
 
-/* The gateway passes such a request on to the leader of a kind, or to any of its daemons. `answers` keeps each answer. */
+/* The gateway passes such a request on to the leader of a kind, or to any of its daemons. Returns owned, or NULL. */
+static char *target_of(const json_t *daemon, enum daemon_id id)
+{
+	static const char *const targets[DAEMON_ROWS] = {
+		[DAEMON_MASTER] = "/mesos/flags",
+		[DAEMON_MARATHON] = "/marathon/config",
+		[DAEMON_DNS] = "/mesos_dns/v1/config",
+		[DAEMON_GATEWAY] = "/paddock/v1/info",
+	};
+
+	if (id == DAEMON_AGENT && value_text(daemon, "id") != NULL)
+		return pk_asprintf("/agent/%s/flags", value_str(daemon, "id"));
+	return targets[id] != NULL ? pk_strdup(targets[id]) : NULL;
+}
+
+/* `answers` keeps each answer. */
 static int ask_daemon(struct remote *r, json_t *daemon, json_t *answers)
 {
-	json_t *flags = value_at(daemon, "flags");
 	const struct pk_daemon *row = pk_daemon_of_kind(value_str(daemon, "kind"));
-	pk_text_auto_t *target = row == &pk_daemons[DAEMON_MASTER] ? pk_strdup("/mesos/flags")
-				 : row == &pk_daemons[DAEMON_MARATHON]
-					 ? pk_strdup("/marathon/config")
-				 : row == &pk_daemons[DAEMON_DNS]
-					 ? pk_strdup("/mesos_dns/v1/config")
-				 : row == &pk_daemons[DAEMON_GATEWAY]
-					 ? pk_strdup("/paddock/v1/info")
-				 : row == &pk_daemons[DAEMON_AGENT] &&
-						 value_text(daemon, "id") != NULL
-					 ? pk_asprintf("/agent/%s/flags", value_str(daemon, "id"))
-					 : NULL;
-	json_t *answer = target != NULL ? json_object_get(answers, target) : NULL;
-	int rc = 0;
+	enum daemon_id id = row != NULL ? (enum daemon_id)(row - pk_daemons) : DAEMON_NODE;
+	pk_text_auto_t *target = target_of(daemon, id);
+	json_auto_t *answer = json_incref(json_object_get(answers, target));
+	json_t *flags = value_at(daemon, "flags");
 
 	if (target != NULL && answer == NULL &&
-	    (rc = remote_gateway(r, &(struct request){ .target = target }, &answer)) == 0)
-		json_object_set_new(answers, target, answer);
-	if (rc != 0 || answer == NULL)
-		return rc;
-	if (row == &pk_daemons[DAEMON_AGENT] && value_flag(daemon, "has_all_flags"))
+	    remote_gateway(r, &(struct request){ .target = target }, &answer) != 0)
+		return r->err.code;
+	if (answer == NULL)
+		return 0;
+	json_object_set(answers, target, answer);
+	if (id == DAEMON_AGENT && value_flag(daemon, "has_all_flags"))
 		json_object_set(flags, "agent." HIDES_GPUS,
 				json_object_get(value_at(answer, "flags"), HIDES_GPUS));
-	else if (row == &pk_daemons[DAEMON_DNS])
+	else if (id == DAEMON_DNS)
 		add_dns_flags(flags, answer);
-	else if (row == &pk_daemons[DAEMON_GATEWAY])
+	else if (id == DAEMON_GATEWAY)
 		add_gateway_flags(daemon, answer);
 	else
-		add_prefixed(flags, row->prefix,
-			     row == &pk_daemons[DAEMON_MARATHON] ? answer
-								 : value_at(answer, "flags"));
+		add_prefixed(flags, pk_daemons[id].prefix,
+			     id == DAEMON_MARATHON ? answer : value_at(answer, "flags"));
 	return 0;
 }
 

@@ -175,8 +175,8 @@ static int check_clients(struct steps *s)
 	const char *id;
 	json_t *client;
 
-	s->may_drop_clients =
-		false; /* a further round would end the certificates that were just handed out */
+	/* A further round would end the certificates that were just handed out. */
+	s->may_drop_clients = false;
 	json_object_foreach (value_at(s->trust_document, "clients"), id, client)
 		count += client_state(s->trust_document, client, net_wall_ms() / 1000) ==
 			 CLIENT_OLD_AUTHORITY;
@@ -214,11 +214,10 @@ static int find_nodes(struct steps *s, size_t first)
 	if (secrets_login(r) != 0 ||
 	    (s->nodes.count == 0 && secrets_nodes(r, true, &s->nodes) != 0))
 		return r->err.code;
-	return s->nodes.count > 0
-		       ? 0
-		       : pk_err_set(
-				 &r->err, PK_EINVAL,
-				 "name a control machine: the directory of --secrets lists none");
+	if (s->nodes.count == 0)
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "name a control machine: the directory of --secrets lists none");
+	return 0;
 }
 
 static int rotate(struct steps *s, const char *word)

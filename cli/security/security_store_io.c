@@ -1,7 +1,7 @@
-#include "cli/security/security_store_io.h"
-
+/* Finds what a ZooKeeper client without a login may do to Paddock's own nodes. */
 #include "base/mem.h"
 #include "cli/local/local_io.h"
+#include "cli/security/security_check_io.h"
 #include "recipes/election.h"
 #include "trust/zones.h"
 #include "zkproto/client_io.h"

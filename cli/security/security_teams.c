@@ -2,7 +2,6 @@
 
 #include <fnmatch.h>
 
-#include "api/value.h"
 #include "base/config/removed_flags.h"
 #include "base/mem.h"
 #include "base/upgrade.h"
@@ -13,13 +12,13 @@
 /* These removed flags guarded data and services, and SECURITY.md does not speak of them. */
 #define NOT_PROMISED                                                                               \
 	"@(repeat_gets|stop_budget|strict_@(drains|single_instances|volumes)|*enforceAllSettings)"
-#define NODES_SHOWN_MAX 4
+#define EXAMPLES_MAX 4
 
 /* ---- flags ---- */
 
 /* The same sentence usually holds for many daemons, so each is a key with the set of their machines. */
 struct tally {
-	json_t *weak;    /* {sentence: {"kind", "cure", "nodes"}} */
+	json_t *weak;    /* {sentence: {"kind", "cure", "nodes": {name: name}}} */
 	json_t *changes; /* {sentence: {"nodes"}} */
 	json_t *chosen;  /* the set of sentences on what SECURITY.md leaves to the owner */
 };
@@ -27,13 +26,12 @@ struct tally {
 /* Takes `sentence`, and `cure`, which may be NULL. */
 static void count(json_t *sentences, const json_t *daemon, char *sentence, char *cure)
 {
+	const char *node = value_str(daemon, value_is(daemon, "node", "") ? "host" : "node");
 	json_t *entry = value_ensure(sentences, sentence,
 				     json_pack("{ss ss* s{}}", "kind", value_str(daemon, "kind"),
 					       "cure", cure, "nodes"));
 
-	value_set_add(value_at(entry, "nodes"), value_is(daemon, "node", "")
-							? value_str(daemon, "host")
-							: value_str(daemon, "node"));
+	json_object_set_new(value_at(entry, "nodes"), node, json_string(node));
 	free(sentence);
 	free(cure);
 }
@@ -148,27 +146,23 @@ static void judge_daemon(const json_t *daemon, const struct tally *t)
 			judge_protection(daemon, row, &protections[i], t);
 }
 
-static json_t *nodes_of(const json_t *entry)
+void security_add_examples(const json_t *texts, struct pk_buf *out)
 {
-	json_t *nodes = json_array(), *unused;
-	const char *node;
+	size_t count = json_array_size(texts);
 
-	json_object_foreach (value_at(entry, "nodes"), node, unused)
-		json_array_append_new(nodes, json_string(node));
-	return nodes;
+	for (size_t i = 0; i < count && i < EXAMPLES_MAX; i++)
+		pk_buf_printf(out, "%s%s", i > 0 ? ", " : "",
+			      json_string_value(json_array_get(texts, i)));
+	if (count > EXAMPLES_MAX)
+		pk_buf_printf(out, " and %zu more", count - EXAMPLES_MAX);
 }
 
 static json_t *describe_change(const char *sentence, const json_t *entry)
 {
-	json_auto_t *nodes = nodes_of(entry);
+	json_auto_t *nodes = doc_values(value_at(entry, "nodes"));
 	pk_buf_auto_t names = PK_BUF_INIT;
 
-	for (size_t i = 0; i < json_array_size(nodes) && i < NODES_SHOWN_MAX; i++)
-		pk_buf_printf(&names, "%s%s", i > 0 ? ", " : "",
-			      json_string_value(json_array_get(nodes, i)));
-	if (json_array_size(nodes) > NODES_SHOWN_MAX)
-		pk_buf_printf(&names, " and %zu more", json_array_size(nodes) - NODES_SHOWN_MAX);
-
+	security_add_examples(nodes, &names);
 	return json_sprintf("%s (%s)", sentence, pk_buf_str(&names));
 }
 
@@ -178,17 +172,17 @@ void security_judge_flags(const json_t *daemon_list, const struct teams_verdict 
 	bool has_older = false;
 	const char *sentence;
 	json_t *each;
-	size_t i;
 
-	json_array_foreach (value_at(daemon_list, "daemons"), i, each) {
-		judge_daemon(each, &(struct tally){ weak, changes, chosen });
-		has_older |= security_is_older(each);
+	DOC_EACH (daemon, value_at(daemon_list, "daemons")) {
+		judge_daemon(daemon.at, &(struct tally){ weak, changes, chosen });
+		has_older |= security_is_older(daemon.at);
 	}
 	json_object_foreach (weak, sentence, each)
 		json_array_append_new(v->findings,
 				      json_pack("{ss ss so ss}", "kind", value_str(each, "kind"),
-						"finding", sentence, "examples", nodes_of(each),
-						"cure", value_str(each, "cure")));
+						"finding", sentence, "examples",
+						doc_values(value_at(each, "nodes")), "cure",
+						value_str(each, "cure")));
 	json_object_foreach (changes, sentence, each)
 		json_array_append_new(v->upgrade, describe_change(sentence, each));
 	json_object_foreach (chosen, sentence, each)
@@ -226,11 +220,8 @@ static const struct {
 
 static bool has_network_policies(const json_t *service)
 {
-	json_t *app;
-	size_t i;
-
-	json_array_foreach (value_at(service, "apps"), i, app)
-		if (!value_flag(app, "hasNetworkPolicy"))
+	DOC_EACH (app, value_at(service, "apps"))
+		if (!value_flag(app.at, "hasNetworkPolicy"))
 			return false;
 	return value_count(service, "apps") > 0;
 }
@@ -267,11 +258,8 @@ static void judge_service(const json_t *service, const struct teams_verdict *v)
 
 void security_judge_packages(const json_t *packages, const struct teams_verdict *v)
 {
-	json_t *service;
-	size_t i;
-
-	json_array_foreach (value_at(packages, "packages"), i, service)
-		judge_service(service, v);
+	DOC_EACH (service, value_at(packages, "packages"))
+		judge_service(service.at, v);
 	json_array_append_new(v->remaining,
 			      json_string("A task on the host's network passes network "
 					  "policies if it runs as a named user."));

@@ -8,8 +8,7 @@
 #ifndef PK_CLI_SECURITY_TEAMS_H
 #define PK_CLI_SECURITY_TEAMS_H
 
-#include <jansson.h>
-#include <stdbool.h>
+#include "cli/doc.h"
 
 struct teams_verdict { /* borrowed arrays, which get appended to */
 	json_t *findings; /* what is weaker than SECURITY.md says, in the form of the check's findings */
@@ -19,6 +18,8 @@ struct teams_verdict { /* borrowed arrays, which get appended to */
 
 /* Returns whether the daemon runs an earlier series than this program. */
 bool security_is_older(const json_t *daemon);
+/* Appends the first few texts of the array, and the number of the others. */
+void security_add_examples(const json_t *texts, struct pk_buf *out);
 void security_judge_flags(const json_t *daemon_list, const struct teams_verdict *v);
 /* `packages` is the answer of /package/list, or NULL. */
 void security_judge_packages(const json_t *packages, const struct teams_verdict *v);

@@ -2,18 +2,6 @@
 #include "cli/security/user_io.h"
 #include "cli/table.h"
 
-static void add_row(struct table *t, const json_t *group)
-{
-	struct pk_buf roles = PK_BUF_INIT, members = PK_BUF_INIT;
-
-	user_add_roles(value_at(group, "roles"), &roles);
-	doc_join(value_at(group, "members"), &members);
-	table_text(t, value_str(group, "gid"));
-	table_take(t, &roles);
-	table_take(t, &members);
-	table_text(t, value_str(group, "description"));
-}
-
 static int list(struct remote *r)
 {
 	json_auto_t *groups = NULL, *users = NULL;
@@ -34,8 +22,16 @@ static int list(struct remote *r)
 	}
 	struct table t = table_new("group roles members description");
 
-	DOC_EACH (group, value_at(groups, "array"))
-		add_row(&t, group.at);
+	DOC_EACH (group, value_at(groups, "array")) {
+		struct pk_buf roles = PK_BUF_INIT, members = PK_BUF_INIT;
+
+		user_add_roles(value_at(group.at, "roles"), &roles);
+		doc_join(value_at(group.at, "members"), &members);
+		table_text(&t, value_str(group.at, "gid"));
+		table_take(&t, &roles);
+		table_take(&t, &members);
+		table_text(&t, value_str(group.at, "description"));
+	}
 	table_print(&t, "There are no groups of users.");
 	return CLI_OK;
 }

@@ -57,20 +57,20 @@ int user_set_file(struct remote *r, json_t *body, const char *member, const char
 
 	if (path == NULL)
 		return 0;
-	int rc = pk_file_read(path, PEM_BYTES_MAX, &raw, &r->err);
-	if (rc == 0 && pk_text_decode(pk_buf_bytes(&raw), &text, &r->err) != 0)
-		rc = pk_err_wrap(&r->err, "%s", path);
-	if (rc == 0 && strstr(pk_buf_str(&text), "PRIVATE KEY") != NULL)
-		rc = pk_err_set(
+	if (pk_file_read(path, PEM_BYTES_MAX, &raw, &r->err) != 0)
+		return r->err.code;
+	if (pk_text_decode(pk_buf_bytes(&raw), &text, &r->err) != 0)
+		return pk_err_wrap(&r->err, "%s", path);
+	if (strstr(pk_buf_str(&text), "PRIVATE KEY") != NULL)
+		return pk_err_set(
 			&r->err, PK_EINVAL,
 			"%s holds a private key, which was not sent. This writes its public "
 			"half: openssl pkey -in %s -pubout",
 			path, path);
-	if (rc == 0 && text.len == 0)
-		rc = pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
-	if (rc == 0)
-		user_set_text(body, member, pk_buf_str(&text));
-	return rc;
+	if (text.len == 0)
+		return pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
+	user_set_text(body, member, pk_buf_str(&text));
+	return 0;
 }
 
 int user_set_password(struct remote *r, json_t *body, const char *member, const char *file,
@@ -252,25 +252,10 @@ static int choose_login(struct remote *r, json_t *body, struct pk_buf *made)
 	return rc;
 }
 
-static void say_added(const struct remote *r, const json_t *body, const char *password)
-{
-	const char *name = r->cli->args.items[0];
-
-	if (r->cli->set.json)
-		doc_print_line(
-			json_pack("{so ss*}", "uid", value_string(name), "password", password));
-	else if (password != NULL)
-		cli_say("%s is added, with the password %s   (it is not shown again)", name,
-			password);
-	else
-		cli_say("%s is added", name);
-	if (value_count(body, "roles") + value_count(body, "groups") == 0)
-		cli_note("no role was given: paddock user grant %s operator:/GROUP adds one", name);
-}
-
 int cmd_user_add(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
+	const char *name = r->cli->args.items[0];
 	json_auto_t *body = json_pack("{so}", "groups", user_words(&set->user_groups, 0));
 	pk_buf_auto_t made = PK_BUF_INIT;
 
@@ -280,11 +265,21 @@ int cmd_user_add(struct remote *r)
 		json_object_set_new(body, "tokens_without_exp", json_true());
 	user_set_text(body, "description", set->description);
 	int rc = choose_login(r, body, &made);
-	if (rc == 0)
-		rc = user_ask(r, "PUT", "users", r->cli->args.items[0], body, NULL);
-	if (rc == 0)
-		say_added(r, body, made.len > 0 ? pk_buf_str(&made) : NULL);
-	return rc;
+	if (rc != 0 || (rc = user_ask(r, "PUT", "users", name, body, NULL)) != 0)
+		return rc;
+	const char *password = made.len > 0 ? pk_buf_str(&made) : NULL;
+
+	if (set->json)
+		doc_print_line(
+			json_pack("{so ss*}", "uid", value_string(name), "password", password));
+	else if (password != NULL)
+		cli_say("%s is added, with the password %s   (it is not shown again)", name,
+			password);
+	else
+		cli_say("%s is added", name);
+	if (value_count(body, "roles") + value_count(body, "groups") == 0)
+		cli_note("no role was given: paddock user grant %s operator:/GROUP adds one", name);
+	return CLI_OK;
 }
 
 int cmd_user_bind(struct remote *r)
