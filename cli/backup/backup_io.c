@@ -1,41 +1,24 @@
 /* paddock backups save, which is also spelt paddock backup. */
 #include "api/stamp.h"
-#include "cli/backup/backup_session_io.h"
+#include "base/mem.h"
 #include "cli/backup/backup_znodes_io.h"
 #include "cli/backup/restore_io.h"
 #include "cli/cmd_line.h"
 
-static int save_znodes(struct remote *r, const char *path, struct pk_bytes passphrase)
+/* *state is owned, also after a failure. */
+static int take_whole(struct remote *r, json_t **state)
 {
-	json_auto_t *state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
-	pk_buf_auto_t summary = PK_BUF_INIT;
+	if (r->cli->set.backup_server != NULL) {
+		*state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
+		return backup_znodes_read(r, *state);
+	}
+	int rc = backup_state_take(r, r->cli->set.backup_znodes, state);
 
-	if (backup_znodes_read(r, state) != 0 ||
-	    backup_state_save(state, path, passphrase, &r->err) != 0)
-		return r->err.code;
-	backup_state_describe_znodes(state, &summary);
-	cli_say("Saved %s to %s. Without the passphrase, nobody can restore it.",
-		pk_buf_str(&summary), path);
-	return 0;
-}
-
-static int save(struct remote *r, const char *path, struct pk_bytes passphrase)
-{
-	pk_buf_auto_t summary = PK_BUF_INIT;
-	json_auto_t *state = NULL;
-
-	if (backup_state_take(r, r->cli->set.backup_znodes, &state) != 0)
-		return r->err.code;
-	if (backup_state_is_partial(state))
+	if (rc == 0 && backup_state_is_partial(*state))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "nothing was saved: %s. --no-znodes saves all but the znodes",
-				  value_str(state, "unsaved_znodes"));
-	if (backup_state_save(state, path, passphrase, &r->err) != 0)
-		return r->err.code;
-	backup_state_describe(state, &summary);
-	cli_say("Saved %s, and the users, to %s. Without the passphrase, nobody can restore it.",
-		pk_buf_str(&summary), path);
-	return 0;
+				  value_str(*state, "unsaved_znodes"));
+	return rc;
 }
 
 int restore_verify_file(struct remote *r)
@@ -43,8 +26,7 @@ int restore_verify_file(struct remote *r)
 	const char *path = r->cli->args.items[0];
 	json_auto_t *state = backup_state_load(r, path);
 
-	return state != NULL ? restore_verify(&(struct restore){ .r = r, .state = state }, path)
-			     : r->err.code;
+	return state != NULL ? restore_verify(r, state, path) : r->err.code;
 }
 
 int cmd_backup(struct remote *r)
@@ -52,6 +34,7 @@ int cmd_backup(struct remote *r)
 	const char *path = r->cli->args.items[0];
 	bool has_gateway = r->cli->set.backup_server == NULL;
 	pk_buf_auto_t passphrase = PK_BUF_INIT;
+	json_auto_t *state = NULL;
 
 	if (cli_command_named("backups", path) != NULL)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -63,12 +46,14 @@ int cmd_backup(struct remote *r)
 	if (!has_gateway && !r->cli->set.backup_znodes)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "--server saves only znodes: leave out --no-znodes");
-	int rc = backup_check_target(path, &r->err);
-	if (rc == 0 && has_gateway)
-		rc = backup_gateway_find(r);
-	if (rc == 0)
-		rc = backup_passphrase_read(r, true, &passphrase);
-	if (rc == 0)
-		rc = (has_gateway ? save : save_znodes)(r, path, pk_buf_bytes(&passphrase));
-	return rc;
+	if (backup_check_target(path, &r->err) != 0 ||
+	    (has_gateway && backup_gateway_find(r) != 0) ||
+	    backup_passphrase_read(r, true, &passphrase) != 0 || take_whole(r, &state) != 0 ||
+	    backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err) != 0)
+		return r->err.code;
+	pk_text_auto_t *summary = backup_state_describe(state, 0);
+
+	cli_say("Saved %s%s to %s. Without the passphrase, nobody can restore it.", summary,
+		has_gateway ? "," : "", path);
+	return 0;
 }

@@ -1,10 +1,10 @@
-#include "cli/backup/backup_session_io.h"
-
+/* The session with the store in which a backup reads the clients' znodes, and a restore writes them. */
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "cli/ask_io.h"
 #include "cli/backup/backup_file_io.h"
+#include "cli/backup/backup_znodes_io.h"
 #include "cli/gateway_io.h"
 #include "cli/local/local_io.h"
 #include "cli/zk/zk_context_io.h"

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/mem.h"
 #include "cli/compose/project.h"
 #include "cli/table.h"
 #include "cli/tasks/state.h"
@@ -25,13 +26,10 @@ bool backup_is_set(const json_t *member)
 
 char *backup_set_name(const json_t *holder)
 {
-	char *group = project_path(value_text_or(holder, "id", "/"), ".."),
-	     *name = project_path(group, value_text_or(holder, "set",
-						       value_text_or(holder, "volumeName",
-								     value_str(holder, "id"))));
+	pk_text_auto_t *group = project_path(value_text_or(holder, "id", "/"), "..");
+	const char *own = value_text_or(holder, "volumeName", value_str(holder, "id"));
 
-	free(group);
-	return name;
+	return project_path(group, value_text_or(holder, "set", own));
 }
 
 size_t backup_service_volumes(const json_t *service)
@@ -55,6 +53,13 @@ static bool has_external_volume(const json_t *service)
 bool backup_service_has_data(const json_t *service)
 {
 	return backup_service_volumes(service) > 0 || has_external_volume(service);
+}
+
+bool backup_service_shares(const json_t *service, const char *set)
+{
+	json_auto_t *uses = shared_volumes_of(service), *sets = doc_values(uses);
+
+	return value_lists(sets, set);
 }
 
 int64_t backup_service_instances(const json_t *service)
@@ -103,12 +108,9 @@ bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids)
 	const char *id;
 	json_t *unused;
 
-	DOC_EACH (dependency, dependencies) {
-		json_object_foreach (ids, id, unused)
-			if (json_is_string(dependency.at) &&
-			    service_is_within(id, json_string_value(dependency.at)))
-				return true;
-	}
+	json_object_foreach (ids, id, unused)
+		if (service_is_among(id, dependencies))
+			return true;
 	return false;
 }
 
@@ -179,8 +181,8 @@ void backup_state_add_sets(json_t *state, const json_t *volumes)
 			continue;
 		json_t *set = doc_find(value_at(state, "sets"), "set", name);
 
-		if (set ==
-		    NULL) { /* a service that shares its former volume has that volume's name as its id */
+		if (set == NULL) {
+			/* A service that shares its former volume has that volume's name as its id. */
 			set = json_pack("{ss+ ss sb sO* s{}}", "id", name,
 					json_object_get(services, name) != NULL ? SET_SUFFIX : "",
 					"set", name, "shared", is_shared, "role",
@@ -197,17 +199,12 @@ void backup_state_add_sets(json_t *state, const json_t *volumes)
 /* Returns whether a service within the group mounts the shared volume. */
 static bool is_used_within(json_t *services, const char *set, const char *group)
 {
-	const char *id, *use;
-	json_t *service, *name;
+	const char *id;
+	json_t *service;
 
-	json_object_foreach (services, id, service) {
-		json_auto_t *uses = service_is_within(id, group) ? shared_volumes_of(service)
-								 : NULL;
-
-		json_object_foreach (uses, use, name)
-			if (strcmp(json_string_value(name), set) == 0)
-				return true;
-	}
+	json_object_foreach (services, id, service)
+		if (service_is_within(id, group) && backup_service_shares(service, set))
+			return true;
 	return false;
 }
 
@@ -219,27 +216,18 @@ static bool has_volumes_for(json_t *services, const json_t *holder, const char *
 		 is_used_within(services, value_str(holder, "set"), group)));
 }
 
-json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err)
+json_t *backup_state_choose_volumes(const json_t *state, const char *group, struct pk_err *err)
 {
 	json_auto_t *services = backup_state_members(state);
 	json_t *chosen = json_array(), *service;
 	const char *id;
 
-	DOC_EACH (each, ids) {
-		const char *group = json_is_string(each.at) ? json_string_value(each.at) : "/";
-		bool found = strcmp(group, "/") == 0;
-
-		json_object_foreach (services, id, service) {
-			if (!has_volumes_for(services, service, group))
-				continue;
-			found = true;
-			if (!value_lists(chosen, id))
-				json_array_append_new(chosen, json_string(id));
-		}
-		if (!found)
-			pk_err_set(err, PK_ENOENT,
-				   "%s names no app or pod with a persistent volume", group);
-	}
+	json_object_foreach (services, id, service)
+		if (has_volumes_for(services, service, group))
+			json_array_append_new(chosen, json_string(id));
+	if (json_array_size(chosen) == 0 && strcmp(group, "/") != 0)
+		pk_err_set(err, PK_ENOENT, "%s names no app or pod with a persistent volume",
+			   group);
 	return chosen;
 }
 
@@ -340,41 +328,35 @@ bool backup_state_is_of_store(const json_t *state)
 
 /* ---- counting ---- */
 
-static const char *const nouns[] = { "app", "pod", "job", "secret", "quota" };
-
-static void count_all(const json_t *state, size_t counts[PK_COUNT(nouns)])
+static size_t count_apps(const json_t *group)
 {
-	json_auto_t *groups = json_pack("[O?]", value_at(state, "groups"));
+	size_t count = value_count(group, "apps");
 
-	counts[0] = 0;
-	DOC_EACH (group, groups) {
-		counts[0] += value_count(group.at, "apps");
-		json_array_extend(groups, value_at(group.at, "groups"));
+	DOC_EACH (child, value_at(group, "groups"))
+		count += count_apps(child.at);
+	return count;
+}
+
+size_t backup_state_describe_counts(const json_t *state, struct pk_buf *out)
+{
+	const struct {
+		const char *noun;
+		size_t count;
+	} kinds[] = {
+		{ "app", count_apps(value_at(state, "groups")) },
+		{ "pod", value_count(state, "pods") },
+		{ "job", value_count(state, "metronome") + value_count(state, "chronos") },
+		{ "secret", value_count(state, "documents.tables.secrets") },
+		{ "quota", value_count(state, "quotas") },
+	};
+	size_t sum = 0;
+
+	for (size_t i = 0; i < PK_COUNT(kinds); i++) {
+		pk_buf_printf(out, "%s%zu %s%s", i > 0 ? ", " : "", kinds[i].count, kinds[i].noun,
+			      plural(kinds[i].count));
+		sum += kinds[i].count;
 	}
-	counts[1] = value_count(state, "pods");
-	counts[2] = value_count(state, "metronome") + value_count(state, "chronos");
-	counts[3] = value_count(state, "documents.tables.secrets");
-	counts[4] = value_count(state, "quotas");
-}
-
-size_t backup_state_count(const json_t *state)
-{
-	size_t counts[PK_COUNT(nouns)], sum = 0;
-
-	count_all(state, counts);
-	for (size_t i = 0; i < PK_COUNT(nouns); i++)
-		sum += counts[i];
 	return sum;
-}
-
-void backup_state_describe_counts(const json_t *state, struct pk_buf *out)
-{
-	size_t counts[PK_COUNT(nouns)];
-
-	count_all(state, counts);
-	for (size_t i = 0; i < PK_COUNT(nouns); i++)
-		pk_buf_printf(out, "%s%zu %s%s", i > 0 ? ", " : "", counts[i], nouns[i],
-			      plural(counts[i]));
 }
 
 void backup_state_describe_znodes(const json_t *state, struct pk_buf *out)
@@ -389,12 +371,16 @@ void backup_state_describe_znodes(const json_t *state, struct pk_buf *out)
 								       : "");
 }
 
-void backup_state_describe(const json_t *state, struct pk_buf *out)
+char *backup_state_describe(const json_t *state, size_t with_volumes)
 {
-	backup_state_describe_counts(state, out);
-	pk_buf_add_str(out, ", ");
-	backup_state_describe_znodes(state, out);
-	size_t services = value_count(state, "volumes");
-	if (services > 0)
-		pk_buf_printf(out, ", the volumes of %zu service%s", services, plural(services));
+	pk_buf_auto_t counts = PK_BUF_INIT, data = PK_BUF_INIT;
+
+	backup_state_describe_znodes(state, &data);
+	if (value_at(state, "documents") == NULL)
+		return pk_strdup(pk_buf_str(&data));
+	backup_state_describe_counts(state, &counts);
+	if (with_volumes > 0)
+		pk_buf_printf(&data, ", the volumes of %zu service%s", with_volumes,
+			      plural(with_volumes));
+	return pk_asprintf("%s, %s, and the users", pk_buf_str(&counts), pk_buf_str(&data));
 }

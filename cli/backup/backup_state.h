@@ -36,9 +36,9 @@ void backup_state_add_sets(json_t *state, const json_t *volumes);
 /* Returns whether the service, or a group above it, has a dependency that covers one of the keys of `ids`. */
 bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids);
 
-/* Returns an owned array: the ids of the holders that lie within one of `ids`, or that a service there shares. It also
- * sets `err` if one of `ids`, other than "/", has none. */
-json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err);
+/* Returns an owned array: the ids of the holders that lie within `group`, or that a service there shares. It also sets
+ * `err`, which may be NULL, if a group other than "/" has none. */
+json_t *backup_state_choose_volumes(const json_t *state, const char *group, struct pk_err *err);
 /* Divides the holders by a schedule's "volumes" and "excludedVolumes", of which the narrower id wins.
  * Appends the ids of those to save to `chosen`, and of those that neither list covers to `omitted`. The external
  * volumes of a chosen app are omitted under the id APP/external, unless the schedule excludes exactly that id. */
@@ -64,19 +64,19 @@ bool backup_is_set(const json_t *member);
 char *backup_set_name(const json_t *holder);
 /* Returns how many persistent volumes each instance of a service has, or each slot of a set. */
 size_t backup_service_volumes(const json_t *service);
-/* No backup saves such a volume. */
-/* Returns whether it has a persistent or an external volume. */
+/* Returns whether it has a persistent volume, or an external one, which no backup saves. */
 bool backup_service_has_data(const json_t *service);
+/* Returns whether it mounts the shared volume of that name. */
+bool backup_service_shares(const json_t *service, const char *set);
 int64_t backup_service_instances(const json_t *service);
 void backup_service_set_instances(json_t *service, int64_t instances);
 
-/* Returns how many services, jobs, secrets and quotas the state has. */
-size_t backup_state_count(const json_t *state);
-/* Appends only the numbers of those. */
-void backup_state_describe_counts(const json_t *state, struct pk_buf *out);
+/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", and returns the sum of those numbers. */
+size_t backup_state_describe_counts(const json_t *state, struct pk_buf *out);
 /* Appends "7 znodes", or their absence. */
 void backup_state_describe_znodes(const json_t *state, struct pk_buf *out);
-/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", the znodes or their absence, and any volumes. */
-void backup_state_describe(const json_t *state, struct pk_buf *out);
+/* Returns owned: both of those, the number of services `with_volumes`, and the users; or the znodes, if the state has
+ * nothing else. */
+char *backup_state_describe(const json_t *state, size_t with_volumes);
 
 #endif

@@ -29,18 +29,6 @@ static int read_part(struct remote *r, json_t *state, const char *name, struct r
 	return 0;
 }
 
-/* Apache Mesos's master has no priorities, and no route for them. */
-static int read_priorities(struct remote *r, json_t *state)
-{
-	int rc = read_part(r, state, "priorities",
-			   (struct request){ .target = "/mesos/paddock/priorities" }, NULL);
-
-	if (rc == 0 || r->status != 404)
-		return rc;
-	r->err = PK_ERR_INIT;
-	return 0;
-}
-
 /*
  * Returns whether the cluster has no daemon of this kind. A daemon that is only down must fail the backup. A silent control
  * machine may have one, unless none was ever elected at the znode `election`.
@@ -61,14 +49,20 @@ static bool lacks_daemon(struct remote *r, const json_t *list, const char *kind,
 static int read_master(struct remote *r, json_t *state)
 {
 	json_auto_t *call = remote_v1_call("GET_QUOTA", NULL);
-	int rc = read_part(r, state, "quotas",
-			   (struct request){ .target = "/mesos/api/v1", .json = call },
-			   "get_quota.status.configs");
 
-	if (rc == 0)
-		rc = read_part(r, state, "weights", (struct request){ .target = "/mesos/weights" },
-			       NULL);
-	return rc == 0 ? read_priorities(r, state) : rc;
+	if (read_part(r, state, "quotas",
+		      (struct request){ .target = "/mesos/api/v1", .json = call },
+		      "get_quota.status.configs") != 0 ||
+	    read_part(r, state, "weights", (struct request){ .target = "/mesos/weights" }, NULL) !=
+		    0)
+		return r->err.code;
+	int rc = read_part(r, state, "priorities",
+			   (struct request){ .target = "/mesos/paddock/priorities" }, NULL);
+
+	if (rc == 0 || r->status != 404)
+		return rc;
+	r->err = PK_ERR_INIT; /* Apache Mesos's master has no priorities, and no route for them */
+	return 0;
 }
 
 static int read_scheduler(struct remote *r, json_t *state)
@@ -122,13 +116,21 @@ int backup_state_read(struct remote *r, json_t **state)
 	return rc;
 }
 
-static void take_earlier(json_t *state, json_t *service, json_t *earlier)
+/* Replaces each service that the answer's changes name by the change's member `version`, if it has that. */
+static void take_earlier(json_t *state, const json_t *services, const json_t *answer,
+			 const char *version)
 {
-	json_object_clear(service);
-	json_object_update(service, earlier);
-	if (!value_lists(value_at(state, "unfinished"), value_str(service, "id")))
-		json_array_append(value_ensure(state, "unfinished", json_array()),
-				  value_at(service, "id"));
+	DOC_EACH (change, value_at(answer, "changes")) {
+		json_t *service = json_object_get(services, value_str(change.at, "id"));
+
+		if (service == NULL || value_at(change.at, version) == NULL)
+			continue;
+		json_object_clear(service);
+		json_object_update(service, value_at(change.at, version));
+		if (!value_lists(value_at(state, "unfinished"), value_str(service, "id")))
+			json_array_append(value_ensure(state, "unfinished", json_array()),
+					  value_at(service, "id"));
+	}
 }
 
 /* An update that is not finished may be broken or not approved, so the backup gets the version that serves. */
@@ -146,13 +148,7 @@ static int prefer_serving(struct remote *r, json_t *state, json_t *services)
 
 		if (rc != 0 && rc != PK_ENOENT) /* a deployment may have ended meanwhile */
 			return pk_err_wrap(&r->err, "reading deployments");
-		DOC_EACH (change, value_at(answer, "changes")) {
-			json_t *service = json_object_get(services, value_str(change.at, "id"));
-
-			if (service == NULL || value_at(change.at, "serving") == NULL)
-				continue;
-			take_earlier(state, service, value_at(change.at, "serving"));
-		}
+		take_earlier(state, services, answer, "serving");
 	}
 	return 0;
 }
@@ -195,11 +191,7 @@ static int prefer_released(struct remote *r, json_t *state, json_t *services, co
 		r, backup_gateway, &release, "/marathon/v2/releases%s?definitions=true&number=%lld",
 		value_str(project, "id"), (long long)value_int(project, "running.number"));
 
-	DOC_EACH (change, value_at(release, "changes"))
-		if (json_object_get(services, value_str(change.at, "id")) != NULL &&
-		    value_at(change.at, "from") != NULL)
-			take_earlier(state, json_object_get(services, value_str(change.at, "id")),
-				     value_at(change.at, "from"));
+	take_earlier(state, services, release, "from");
 	return rc;
 }
 
@@ -312,18 +304,6 @@ int backup_send(struct remote *r, const char *method, const char *target, const 
 {
 	return backup_gateway(
 		r, &(struct request){ .method = method, .target = target, .json = body }, answer);
-}
-
-int backup_service_put(struct remote *r, const json_t *service, const char *query)
-{
-	json_auto_t *list = json_pack("[O]", service);
-
-	if (backup_service_is_pod(service))
-		return remote_send(r, backup_gateway,
-				   (struct request){ .method = "PUT", .json = service }, NULL,
-				   "/marathon/v2/pods%s?%s", value_str(service, "id"), query);
-	return remote_send(r, backup_gateway, (struct request){ .method = "PUT", .json = list },
-			   NULL, "/marathon/v2/apps?partialUpdate=false&%s", query);
 }
 
 /* ---- files ---- */

@@ -21,8 +21,6 @@ PK_CHECKED int backup_send(struct remote *r, const char *method, const char *tar
 			   const json_t *body, json_t **answer);
 /* Does the same for remote_send. */
 remote_server_f backup_gateway;
-/* Creates or replaces an app or a pod. `query` is like "force=true". */
-PK_CHECKED int backup_service_put(struct remote *r, const json_t *service, const char *query);
 
 /* Appends the passphrase of --password-file, or asks for it. A new one is asked for twice, and must be long enough. */
 PK_CHECKED int backup_passphrase_read(struct remote *r, bool is_new, struct pk_buf *out);

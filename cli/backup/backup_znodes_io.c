@@ -2,7 +2,6 @@
 
 #include "base/mem.h"
 #include "cli/backup/backup_file_io.h"
-#include "cli/backup/backup_session_io.h"
 #include "cli/backup/backup_state_io.h"
 #include "cli/zk/zk_export_io.h"
 #include "trust/zones.h"
@@ -29,8 +28,7 @@ static int format_export(struct zk_tree_copy *snapshot, json_t *state, struct pk
 	json_object_set_new(
 		state, "znodes",
 		json_pack("{sI so ss}", "count", count, "tops", tops, "export", pk_buf_str(&text)));
-	bool is_too_large = text.len >= BACKUP_BYTES_MAX;
-	if (is_too_large)
+	if (text.len >= BACKUP_BYTES_MAX)
 		return pk_err_set(
 			err, PK_ELIMIT,
 			"the znodes are larger than 1 GiB: save them with paddock zk export");

@@ -82,12 +82,11 @@ static int save(struct remote *r, const char *path, size_t kept)
 {
 	pk_buf_auto_t passphrase = PK_BUF_INIT;
 	json_auto_t *state = NULL;
-	bool saved = pk_dir_make(DAILY_BACKUPS_DIR, 0700, &r->err) == 0 &&
-		     pk_file_replace(ATTEMPT_FILE, pk_bytes_str(""), 0600, false, &r->err) == 0 &&
-		     read_passphrase(&passphrase, &r->err) == 0 && take_what_fits(r, &state) == 0 &&
-		     backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err) == 0;
 
-	if (!saved)
+	if (pk_dir_make(DAILY_BACKUPS_DIR, 0700, &r->err) != 0 ||
+	    pk_file_replace(ATTEMPT_FILE, pk_bytes_str(""), 0600, false, &r->err) != 0 ||
+	    read_passphrase(&passphrase, &r->err) != 0 || take_what_fits(r, &state) != 0 ||
+	    backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err) != 0)
 		return r->err.code;
 	remove_oldest(kept, path);
 	cli_say("Saved the cluster's state to %s.", path);

@@ -136,19 +136,19 @@ static int borrow(struct reading *x, const char *id)
 /* The data of a service may lie in volumes that it shares. */
 static void add_shared(const json_t *state, struct pk_strs *only)
 {
-	json_auto_t *named = json_array();
+	for (size_t i = 0, named = only->count; i < named; i++) {
+		json_auto_t *holders = backup_state_choose_volumes(state, only->items[i], NULL);
 
-	for (size_t i = 0; i < only->count; i++)
-		json_array_append_new(named, json_string(only->items[i]));
-	json_auto_t *holders = backup_state_choose_volumes(state, named, &PK_ERR_INIT);
+		DOC_EACH (each, holders) {
+			const char *id = json_string_value(each.at);
 
-	DOC_EACH (each, holders) {
-		const char *id = json_string_value(each.at);
-
-		if (restore_covers(only, id))
-			continue;
-		cli_note("%s is shared, so the restore concerns all services that mount it.", id);
-		pk_strs_add(only, pk_bytes_str(id));
+			if (restore_covers(only, id))
+				continue;
+			cli_note(
+				"%s is shared, so the restore concerns all services that mount it.",
+				id);
+			pk_strs_add(only, pk_bytes_str(id));
+		}
 	}
 }
 
@@ -179,25 +179,23 @@ static struct backup_entry *next_to_try(const struct reading *x, const char *ser
 
 static int restore(struct reading *x)
 {
-	struct restore job = { .r = x->r,
-			       .repository = &x->repository,
-			       .only = restore_only_ids(x->r->cli) };
+	pk_strs_auto_t only = restore_only_ids(x->r->cli);
 	json_auto_t *metadata = NULL;
-	int rc = job.only.count > 0 ? backup_send(x->r, "GET", "/metadata", NULL, &metadata) : 0;
+	int rc = only.count > 0 ? backup_send(x->r, "GET", "/metadata", NULL, &metadata) : 0;
 
 	if (rc == 0)
 		rc = load_wished(x, value_text(metadata, "CLUSTER_ID"));
 	/* An app that was removed is only in earlier backups. */
-	while (rc == 0 && restore_state_lacks(x->state, &job.only) != NULL &&
+	while (rc == 0 && restore_state_lacks(x->state, &only) != NULL &&
 	       next_to_try(x, NULL) != NULL)
 		rc = load(x, next_to_try(x, NULL));
-	if (rc == 0)
-		add_shared(x->state, &job.only);
-	job.state = x->state;
-	if (rc == 0 && (rc = borrow_all(x, &job.only)) == 0)
-		rc = restore_run(&job);
-	pk_strs_release(&job.only);
-	return rc;
+	if (rc != 0)
+		return rc;
+	add_shared(x->state, &only);
+	if (borrow_all(x, &only) != 0)
+		return x->r->err.code;
+	return restore_run(&(struct restore){
+		.r = x->r, .state = x->state, .repository = &x->repository, .only = only });
 }
 
 static int verify(struct reading *x)
@@ -210,7 +208,7 @@ static int verify(struct reading *x)
 		return err->code;
 	cli_note("reading all data of the repository");
 	if (repository_check(&x->repository, x->state) != 0 ||
-	    restore_verify(&(struct restore){ .r = x->r, .state = x->state }, "The backup") != 0)
+	    restore_verify(x->r, x->state, "The backup") != 0)
 		return err->code;
 	json_object_foreach (value_at(x->state, "unsaved"), id, why)
 		if (json_object_get(value_at(x->state, "volumes"), id) == NULL)

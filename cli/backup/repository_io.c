@@ -148,7 +148,7 @@ static int save(const struct restic *x, const json_t *words, restic_stream_f *st
 {
 	const char **args = args_of(words);
 	pk_buf_auto_t output = PK_BUF_INIT;
-	int rc = restic_feed(x, args, stream, arg, &output);
+	int rc = restic_run_piped(x, args, RESTIC_INPUT, stream, arg, &output);
 
 	if (rc == 0 && (*snapshot = restic_last_member(pk_buf_str(&output), "snapshot_id")) == NULL)
 		rc = pk_err_set(&x->r->err, PK_EPROTO,
@@ -316,8 +316,8 @@ json_t *repository_load_state(const struct restic *x, struct backup_entry *backu
 int repository_read_volume(const struct restic *x, const char *snapshot, restic_stream_f *stream,
 			   const void *arg)
 {
-	return restic_drain(x, RESTIC_ARGS("dump", "--no-lock", "--", snapshot, VOLUME_FILE),
-			    stream, arg);
+	return restic_run_piped(x, RESTIC_ARGS("dump", "--no-lock", "--", snapshot, VOLUME_FILE),
+				RESTIC_OUTPUT, stream, arg, NULL);
 }
 
 static bool are_listed(const json_t *snapshots, json_t *by_path)

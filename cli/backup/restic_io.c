@@ -274,9 +274,10 @@ int restic_run(const struct restic *x, const char *const *args, struct pk_buf *o
 	return call_end(x, &c, rc, out);
 }
 
-static int run_piped(const struct restic *x, const char *const *args, bool feeds,
+int restic_run_piped(const struct restic *x, const char *const *args, enum restic_pipe piped,
 		     restic_stream_f *stream, const void *arg, struct pk_buf *out)
 {
+	bool feeds = piped == RESTIC_INPUT;
 	struct call c;
 	int ends[2];
 
@@ -293,16 +294,4 @@ static int run_piped(const struct restic *x, const char *const *args, bool feeds
 		pk_ignore(net_proc_kill(c.proc, SIGKILL, NULL), "it may have ended by itself");
 	close(ours);
 	return call_end(x, &c, rc, out);
-}
-
-int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,
-		const void *arg, struct pk_buf *out)
-{
-	return run_piped(x, args, true, stream, arg, out);
-}
-
-int restic_drain(const struct restic *x, const char *const *args, restic_stream_f *stream,
-		 const void *arg)
-{
-	return run_piped(x, args, false, stream, arg, NULL);
 }

@@ -32,12 +32,12 @@ json_t *restic_last_member(const char *output, const char *name);
 /* Writes to or reads from the borrowed pipe `fd`, up to the end. The pipe does not block, and the loop must
  * run meanwhile. It leaves a failure in r->err. */
 typedef int restic_stream_f(const struct restic *x, const void *arg, int fd);
-/* Runs restic while `stream` writes its input. If `stream` fails, restic is ended before it sees the end of the input. */
-PK_CHECKED int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,
-			   const void *arg, struct pk_buf *out);
-/* Runs restic while `stream` reads its output. */
-PK_CHECKED int restic_drain(const struct restic *x, const char *const *args,
-			    restic_stream_f *stream, const void *arg);
+enum restic_pipe { RESTIC_INPUT, RESTIC_OUTPUT };
+/* Runs restic while `stream` writes its input or reads its output. If `stream` fails, restic is ended before it sees the
+ * end of the pipe. `out` is as for restic_run. */
+PK_CHECKED int restic_run_piped(const struct restic *x, const char *const *args,
+				enum restic_pipe piped, restic_stream_f *stream, const void *arg,
+				struct pk_buf *out);
 
 /* Waits a moment for POLLIN or POLLOUT on a stream's pipe, and runs the loop. It fails if x->stop is set. */
 PK_CHECKED int restic_await_pipe(const struct restic *x, int fd, short events);

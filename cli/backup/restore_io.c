@@ -10,17 +10,13 @@
 #include "base/mem.h"
 #include "cli/backup/backup_znodes_io.h"
 #include "cli/backup/restore_unit.h"
+#include "cli/security/password_io.h"
 #include "cli/table.h"
 #include "cli/volumes/loss_io.h"
 #include "universe/render.h"
 
 #define SCHEDULED_JOBS "/service/metronome/v0/scheduled-jobs"
 #define PIECE_BYTES    (4u << 20) /* of documents in one request */
-
-static int put(struct remote *r, const char *method, const char *target, const json_t *body)
-{
-	return backup_send(r, method, target, body, NULL);
-}
 
 static const char *name_of(const json_t *definition)
 {
@@ -67,7 +63,7 @@ static int put_tables(struct remote *r, const json_t *dump, json_t *tables)
 	json_auto_t *piece = json_pack("{s:O?, s:O}", "format", value_at(dump, "format"), "tables",
 				       tables);
 
-	return put(r, "POST", "/paddock/v1/backup/load", piece);
+	return backup_send(r, "POST", "/paddock/v1/backup/load", piece, NULL);
 }
 
 static int restore_secrets(struct restore *job)
@@ -116,7 +112,7 @@ static int put_quota(struct remote *r, const json_t *quota)
 	json_auto_t *call = remote_v1_call(
 		"UPDATE_QUOTA", json_pack("{s:b, s:[O]}", "force", true, "quota_configs", quota));
 
-	return put(r, "POST", "/mesos/api/v1", call);
+	return backup_send(r, "POST", "/mesos/api/v1", call, NULL);
 }
 
 static int restore_quotas(struct restore *job)
@@ -125,15 +121,16 @@ static int restore_quotas(struct restore *job)
 	int rc = restore_each(job, value_at(state, "quotas"), put_quota);
 
 	if (rc == 0 && value_count(state, "weights") > 0)
-		rc = put(job->r, "PUT", "/mesos/weights", value_at(state, "weights"));
+		rc = backup_send(job->r, "PUT", "/mesos/weights", value_at(state, "weights"), NULL);
 	if (rc == 0 && value_count(state, "priorities") > 0)
-		rc = put(job->r, "PUT", "/mesos/paddock/priorities", value_at(state, "priorities"));
+		rc = backup_send(job->r, "PUT", "/mesos/paddock/priorities",
+				 value_at(state, "priorities"), NULL);
 	return rc;
 }
 
 static int put_metronome_job(struct remote *r, const json_t *job)
 {
-	int rc = put(r, "POST", SCHEDULED_JOBS, job);
+	int rc = backup_send(r, "POST", SCHEDULED_JOBS, job, NULL);
 
 	return r->status != 409
 		       ? rc
@@ -144,10 +141,9 @@ static int put_metronome_job(struct remote *r, const json_t *job)
 
 static int put_chronos_job(struct remote *r, const json_t *job)
 {
-	return put(r, "POST",
-		   value_count(job, "parents") > 0 ? "/service/metronome/scheduler/dependency"
-						   : "/service/metronome/scheduler/iso8601",
-		   job);
+	return remote_send(r, backup_gateway, (struct request){ .json = job }, NULL,
+			   "/service/metronome/scheduler/%s",
+			   value_count(job, "parents") > 0 ? "dependency" : "iso8601");
 }
 
 static int restore_jobs(struct restore *job)
@@ -163,17 +159,16 @@ static int check_cluster(struct restore *job)
 {
 	pk_buf_auto_t summary = PK_BUF_INIT;
 	struct remote *r = job->r;
-	bool replace = r->cli->set.replace_state;
-	int rc = backup_state_read(r, &job->present);
 
-	backup_state_describe_counts(job->present, &summary);
-	if (rc == 0 && !replace && backup_state_count(job->present) > 0)
-		rc = pk_err_set(&r->err, PK_ESTATE,
-				"this cluster already has %s. Nothing was changed. To finish an "
-				"interrupted restore, or to replace its apps and users, add "
-				"--replace. --only restores one app or project",
-				pk_buf_str(&summary));
-	return rc == 0 ? backup_znodes_check(r, job->state, replace) : rc;
+	if (backup_state_read(r, &job->present) != 0)
+		return r->err.code;
+	if (!r->cli->set.replace_state && backup_state_describe_counts(job->present, &summary) > 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this cluster already has %s. Nothing was changed. To finish an "
+				  "interrupted restore, or to replace its apps and users, add "
+				  "--replace. --only restores one app or project",
+				  pk_buf_str(&summary));
+	return backup_znodes_check(r, job->state);
 }
 
 static int take_steps(struct restore *job)
@@ -204,16 +199,9 @@ static int take_steps(struct restore *job)
 
 static void conclude(const struct restore *job)
 {
-	json_auto_t *rest = json_copy((json_t *)job->state);
-	pk_buf_auto_t summary = PK_BUF_INIT;
+	pk_text_auto_t *summary = backup_state_describe(job->state, job->filled);
 
-	json_object_del(rest, "volumes");
-	backup_state_describe(rest, &summary);
-	if (job->filled > 0)
-		pk_buf_printf(&summary, ", the volumes of %zu service%s", job->filled,
-			      plural(job->filled));
-	cli_say("Restored %s, and the users, as of %s%s.", pk_buf_str(&summary),
-		value_str(job->state, "time"),
+	cli_say("Restored %s, as of %s%s.", summary, value_str(job->state, "time"),
 		job->refused > 0 ? ", except what is named above" : "");
 	cli_say("The passwords of the backup count now: run paddock login.%s",
 		value_at(job->state, "groups") != NULL
@@ -273,7 +261,9 @@ static int restore_chosen(struct restore *job)
 		return r->err.code;
 	if (r->cli->set.restore_dry_run)
 		return 0;
-	if (restore_confirm(r) != 0 || take_steps(job) != 0)
+	if (!r->cli->set.restore_yes && !terminal_agrees("Go on? [y/N] "))
+		return pk_err_set(&r->err, PK_ESTATE, "nothing was changed; confirm with --yes");
+	if (take_steps(job) != 0)
 		return r->err.code;
 	if (job->refused == 0)
 		cli_say("Restored them, with the volumes of %zu service%s. paddock app list shows "
@@ -287,8 +277,8 @@ int restore_run(struct restore *job)
 	const json_t *whole = job->state;
 	const struct cli *c = job->r->cli;
 
-	if (job->r->cli->set.restore_print != NULL)
-		return print_definition(job, job->r->cli->set.restore_print);
+	if (c->set.restore_print != NULL)
+		return print_definition(job, c->set.restore_print);
 	if ((job->only.count > 0 || !c->set.backup_znodes) &&
 	    (c->set.restore_path != NULL || c->set.restore_prune || c->set.restore_advance > 0))
 		return pk_err_set(&job->r->err, PK_EINVAL,
@@ -314,7 +304,7 @@ int restore_run(struct restore *job)
 	json_decref(job->present);
 	json_decref(job->units);
 	restore_plan_release(&job->plan);
-	if (rc == 0 && job->r->cli->set.restore_dry_run)
+	if (rc == 0 && c->set.restore_dry_run)
 		cli_say("This was a dry run, and nothing was changed.");
 	if (rc != 0 || job->refused == 0)
 		return rc;
@@ -340,9 +330,8 @@ struct pk_strs restore_only_ids(const struct cli *c)
 int cmd_restore(struct remote *r)
 {
 	json_auto_t *state = backup_state_load(r, r->cli->args.items[0]);
-	struct restore job = { .r = r, .state = state, .only = restore_only_ids(r->cli) };
-	int rc = state != NULL ? restore_run(&job) : r->err.code;
+	pk_strs_auto_t only = restore_only_ids(r->cli);
+	struct restore job = { .r = r, .state = state, .only = only };
 
-	pk_strs_release(&job.only);
-	return rc;
+	return state != NULL ? restore_run(&job) : r->err.code;
 }

@@ -36,8 +36,6 @@ struct pk_strs restore_only_ids(const struct cli *c);
 
 /* restore_preview_io.c: makes job->plan, and prints it. */
 PK_CHECKED int restore_preview(struct restore *job);
-/* Succeeds with --yes, or if the user agrees at the terminal. */
-PK_CHECKED int restore_confirm(struct remote *r);
 
 /* restore_services_io.c */
 /* Fails if the scheduler would refuse one of the services. Changes nothing. */
@@ -46,7 +44,7 @@ PK_CHECKED int restore_try_services(struct restore *job);
 void restore_divide(struct restore *job);
 PK_CHECKED int restore_services(struct restore *job);
 /* Says what the backup has, and asks the scheduler whether it would take each service. Changes nothing. */
-PK_CHECKED int restore_verify(struct restore *job, const char *name);
+PK_CHECKED int restore_verify(struct remote *r, const json_t *state, const char *name);
 /* backup_io.c: does that for the file of the first argument. */
 cli_remote_f restore_verify_file;
 

@@ -29,13 +29,11 @@ static bool covers_definition(const struct pk_strs *only, const json_t *definiti
 {
 	if (*name_of(definition) == '/')
 		return restore_covers(only, name_of(definition));
-	char *path = pk_asprintf("/%s", name_of(definition));
+	pk_text_auto_t *path = pk_asprintf("/%s", name_of(definition));
 
 	for (char *dot = path; (dot = strchr(dot, '.')) != NULL;)
 		*dot = '/';
-	bool covers = restore_covers(only, path);
-	free(path);
-	return covers;
+	return restore_covers(only, path);
 }
 
 /* Returns an owned array. */
@@ -53,11 +51,8 @@ static json_t *covered(const struct pk_strs *only, const json_t *definitions)
 static json_t *services_and_jobs(const json_t *state)
 {
 	json_auto_t *services = backup_state_services(state);
-	json_t *all = json_array(), *service;
-	const char *id;
+	json_t *all = doc_values(services);
 
-	json_object_foreach (services, id, service)
-		json_array_append(all, service);
 	json_array_extend(all, value_at(state, "metronome"));
 	json_array_extend(all, value_at(state, "chronos"));
 	return all;

@@ -1,9 +1,6 @@
 /* Checks a restore and prints its preview, before anything is changed. */
-#include <unistd.h>
-
 #include "cli/backup/restore_io.h"
 #include "cli/backup/service_volumes_io.h"
-#include "cli/security/password_io.h"
 #include "cli/volumes/loss_io.h"
 
 static void say_service(const struct restore *job, const struct service_step *step)
@@ -74,18 +71,6 @@ static int check_machines(struct remote *r, const json_t *holder)
 	return 0;
 }
 
-static void say_secret(const struct secret_step *step)
-{
-	if (step->kept_for != NULL)
-		cli_say("The secret %s has changed since the backup. It keeps today's value, for "
-			"%s.",
-			step->name, step->kept_for);
-	else
-		cli_say("The secret %s has changed since the backup, and goes back to its earlier "
-			"value.",
-			step->name);
-}
-
 int restore_preview(struct restore *job)
 {
 	json_auto_t *members = backup_state_members(job->state);
@@ -106,18 +91,17 @@ int restore_preview(struct restore *job)
 	DOC_EACH (each, job->only.count > 0 ? value_at(job->state, "metronome") : NULL)
 		cli_say("The job %s gets its definition of %s.", value_str(each.at, "id"),
 			value_str(job->state, "time"));
-	for (size_t i = 0; i < p->secret_count; i++)
-		say_secret(&p->secrets[i]);
+	for (size_t i = 0; i < p->secret_count; i++) {
+		const struct secret_step *step = &p->secrets[i];
+
+		if (step->kept_for != NULL)
+			cli_say("The secret %s has changed since the backup. It keeps today's "
+				"value, for %s.",
+				step->name, step->kept_for);
+		else
+			cli_say("The secret %s has changed since the backup, and goes back to its "
+				"earlier value.",
+				step->name);
+	}
 	return 0;
-}
-
-int restore_confirm(struct remote *r)
-{
-	pk_buf_auto_t line = PK_BUF_INIT;
-	bool agrees = r->cli->set.restore_yes ||
-		      (isatty(STDIN_FILENO) && terminal_ask("Go on? [y/N] ", &line) &&
-		       strspn(pk_buf_str(&line), "yY") > 0);
-
-	return agrees ? 0
-		      : pk_err_set(&r->err, PK_ESTATE, "nothing was changed; confirm with --yes");
 }

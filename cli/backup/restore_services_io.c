@@ -1,4 +1,5 @@
 /* Groups, apps and pods in a restore. Each gets a deployment (marathon/deployments/restore.h), or is part of a unit. */
+#include "base/mem.h"
 #include "cli/apps/release_io.h"
 #include "cli/backup/restore_io.h"
 #include "cli/backup/restore_unit.h"
@@ -19,8 +20,8 @@ static int remove_app(struct remote *r, const json_t *app)
 {
 	const char *id = value_str(app, "id");
 	bool has_volumes = backup_service_volumes(app) > 0;
-
 	int rc = delete_from(r, "apps", id);
+
 	if (rc == 0)
 		cli_say("%s is not in the backup, and is removed.%s", id,
 			has_volumes ? " Its volumes are kept: see paddock volume list." : "");
@@ -70,9 +71,22 @@ static int put_group(struct remote *r, const json_t *group)
 	return backup_send(r, "PUT", "/marathon/v2/groups?" RESTORE_QUERY, settings, NULL);
 }
 
+/* Creates or replaces an app or a pod. */
+static int send_service(struct remote *r, const json_t *service, const char *query)
+{
+	json_auto_t *list = json_pack("[O]", service);
+
+	if (backup_service_is_pod(service))
+		return remote_send(r, backup_gateway,
+				   (struct request){ .method = "PUT", .json = service }, NULL,
+				   "/marathon/v2/pods%s?%s", value_str(service, "id"), query);
+	return remote_send(r, backup_gateway, (struct request){ .method = "PUT", .json = list },
+			   NULL, "/marathon/v2/apps?partialUpdate=false&%s", query);
+}
+
 static int put_service(struct remote *r, const json_t *service)
 {
-	return backup_service_put(r, service, RESTORE_QUERY);
+	return send_service(r, service, RESTORE_QUERY);
 }
 
 /* Deploys the services of `left` that neither wait for their data nor depend on such a one, and removes them there. */
@@ -225,7 +239,7 @@ int restore_services(struct restore *job)
 
 static int try_service(struct remote *r, const json_t *service)
 {
-	return backup_service_put(r, service, RESTORE_QUERY "&dryRun=true");
+	return send_service(r, service, RESTORE_QUERY "&dryRun=true");
 }
 
 int restore_try_services(struct restore *job)
@@ -242,21 +256,14 @@ int restore_try_services(struct restore *job)
 }
 
 /* The encryption proves that no byte has changed. Only a scheduler knows whether today's rules take the services. */
-int restore_verify(struct restore *job, const char *name)
+int restore_verify(struct remote *r, const json_t *state, const char *name)
 {
-	json_auto_t *services = backup_state_services(job->state);
-	pk_buf_auto_t summary = PK_BUF_INIT;
+	json_auto_t *services = backup_state_services(state);
+	pk_text_auto_t *summary = backup_state_describe(state, value_count(state, "volumes"));
 
-	if (value_at(job->state, "documents") != NULL) {
-		backup_state_describe(job->state, &summary);
-		pk_buf_add_str(&summary, ", and the users");
-	} else {
-		backup_state_describe_znodes(job->state, &summary);
-	}
-	cli_say("%s is whole. It has %s, as of %s.", name, pk_buf_str(&summary),
-		value_str(job->state, "time"));
-	if (restore_try_services(job) != 0)
-		return job->r->err.code;
+	cli_say("%s is whole. It has %s, as of %s.", name, summary, value_str(state, "time"));
+	if (restore_try_services(&(struct restore){ .r = r, .state = state }) != 0)
+		return r->err.code;
 	if (json_object_size(services) > 0)
 		cli_say("This cluster's scheduler accepts each of its apps and pods.");
 	return 0;

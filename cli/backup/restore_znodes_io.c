@@ -1,7 +1,6 @@
 /* Restores znodes. A plan is made from the tree as it is now, so a repeated restore sends only what is still missing. */
 #include "api/stamp.h"
 #include "base/mem.h"
-#include "cli/backup/backup_session_io.h"
 #include "cli/backup/backup_state.h"
 #include "cli/backup/backup_znodes_io.h"
 #include "cli/backup/znode_plan.h"
@@ -69,18 +68,18 @@ static int refuse_without_znodes(struct remote *r, const json_t *state)
 			: value_text_or(state, "unsaved_znodes", "it was made without them"));
 }
 
-/* Call `end` in any case. */
-static int begin(struct restoration *job, struct remote *r, const json_t *state)
+static int begin(struct restoration *job)
 {
-	*job = (struct restoration){ .r = r, .state = state };
-	if (value_at(state, "znodes") == NULL)
-		return refuse_without_znodes(r, state);
-	if (znodes_load(&job->saved, value_at(state, "znodes"), &r->err) != 0 ||
+	struct remote *r = job->r;
+
+	if (value_at(job->state, "znodes") == NULL)
+		return refuse_without_znodes(r, job->state);
+	if (znodes_load(&job->saved, value_at(job->state, "znodes"), &r->err) != 0 ||
 	    backup_session_open(r, &job->store) != 0)
 		return r->err.code;
 	int rc = backup_session_dump(&job->store, &job->present, &r->err);
-	if (rc ==
-	    0) /* The plan is still empty, so this only asks whether the store would take one. */
+	/* The plan is still empty, so this only asks whether the store would take one. */
+	if (rc == 0)
 		rc = send_steps(job, 0, &(size_t){ 0 });
 	if (rc != PK_EFOREIGN)
 		return rc == 0 ? make_plan(job) : rc;
@@ -92,13 +91,19 @@ static int begin(struct restoration *job, struct remote *r, const json_t *state)
 				    "the znodes would lose their counters, because %s", why.text);
 }
 
-static int end(struct restoration *job, int rc)
+/* Connects to the store, makes the plan, and calls `use` if that has succeeded. */
+static int with_plan(struct remote *r, const json_t *state, int (*use)(struct restoration *job))
 {
-	znode_plan_release(&job->plan);
-	znodes_release(&job->saved);
-	znodes_release(&job->present);
-	backup_session_close(&job->store, rc);
-	net_loop_turn(job->r->loop, false); /* its clock has stood still */
+	struct restoration job = { .r = r, .state = state };
+	int rc = begin(&job);
+
+	if (rc == 0)
+		rc = use(&job);
+	znode_plan_release(&job.plan);
+	znodes_release(&job.saved);
+	znodes_release(&job.present);
+	backup_session_close(&job.store, rc);
+	net_loop_turn(r->loop, false); /* its clock has stood still */
 	return rc;
 }
 
@@ -155,8 +160,10 @@ static int write_as_client(struct restoration *job)
 	return 0;
 }
 
-static int write_plan(struct restoration *job)
+static int write_znodes(struct restoration *job)
 {
+	if (job->as_client)
+		return write_as_client(job);
 	int64_t zxid = znode_plan_zxid(&job->saved,
 				       net_wall_ms() - stamp_parse(value_str(job->state, "time")));
 	size_t next = 0;
@@ -185,13 +192,12 @@ static bool has_work(const struct remote *r, const json_t *state)
 static int check_absent(struct restoration *job, const char *path)
 {
 	struct zks *session = job->store.control.session;
-	struct zks_answer answer = ZKS_ANSWER_INIT;
+	zks_answer_auto_t answer = ZKS_ANSWER_INIT;
 	int32_t found = znodes_find(&job->present, pk_bytes_str(path)) != NULL ? ZK_OK : ZK_ENONODE;
 
 	if (job->as_client) {
 		zkc_get_acl(zks_client(session), pk_bytes_str(path), zks_answer_take, &answer);
 		found = zks_wait(session, &answer);
-		zks_answer_release(&answer);
 	}
 	if (found == ZK_ENONODE)
 		return 0;
@@ -204,33 +210,29 @@ static int check_absent(struct restoration *job, const char *path)
 			  path);
 }
 
-int backup_znodes_check(struct remote *r, const json_t *state, bool replace)
+static int check(struct restoration *job)
 {
-	struct restoration job;
+	const struct cli_settings *set = &job->r->cli->set;
 
-	if (!has_work(r, state))
+	warn_of_export(job);
+	if (set->restore_dry_run)
+		preview(job);
+	if (set->restore_dry_run || set->replace_state)
 		return 0;
-	int rc = begin(&job, r, state);
-	if (rc == 0)
-		warn_of_export(&job);
-	if (rc == 0 && r->cli->set.restore_dry_run)
-		preview(&job);
-	DOC_EACH (top, value_at(state, "znodes.tops"))
-		if (rc == 0 && !replace && !r->cli->set.restore_dry_run && json_is_string(top.at))
-			rc = check_absent(&job, json_string_value(top.at));
-	return end(&job, rc);
+	DOC_EACH (top, value_at(job->state, "znodes.tops"))
+		if (json_is_string(top.at) && check_absent(job, json_string_value(top.at)) != 0)
+			return job->r->err.code;
+	return 0;
+}
+
+int backup_znodes_check(struct remote *r, const json_t *state)
+{
+	return has_work(r, state) ? with_plan(r, state, check) : 0;
 }
 
 int backup_znodes_write(struct remote *r, const json_t *state)
 {
-	struct restoration job;
-
-	if (!has_work(r, state))
-		return 0;
-	int rc = begin(&job, r, state);
-	if (rc == 0)
-		rc = job.as_client ? write_as_client(&job) : write_plan(&job);
-	return end(&job, rc);
+	return has_work(r, state) ? with_plan(r, state, write_znodes) : 0;
 }
 
 int backup_znodes_restore_all(struct remote *r, const json_t *state)
@@ -240,7 +242,7 @@ int backup_znodes_restore_all(struct remote *r, const json_t *state)
 
 	if (value_at(state, "znodes") == NULL)
 		return refuse_without_znodes(r, state);
-	if (backup_znodes_check(r, state, set->replace_state) != 0)
+	if (backup_znodes_check(r, state) != 0)
 		return r->err.code;
 	if (set->restore_dry_run)
 		return 0;
@@ -272,7 +274,7 @@ static int restore_path(struct restoration *job)
 		return pk_err_set(&job->r->err, PK_ESTATE,
 				  "nothing was changed. To overwrite or delete the znodes above, "
 				  "add --replace");
-	if (write_plan(job) != 0)
+	if (write_znodes(job) != 0)
 		return pk_err_wrap(&job->r->err, "%s is not wholly restored; run it again",
 				   set->restore_path);
 	cli_say("Restored %s as of %s.", set->restore_path, value_str(job->state, "time"));
@@ -281,8 +283,5 @@ static int restore_path(struct restoration *job)
 
 int backup_znodes_restore_path(struct remote *r, const json_t *state)
 {
-	struct restoration job;
-	int rc = begin(&job, r, state);
-
-	return end(&job, rc == 0 ? restore_path(&job) : rc);
+	return with_plan(r, state, restore_path);
 }

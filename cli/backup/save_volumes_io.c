@@ -349,13 +349,13 @@ void scheduled_run_save_volumes(struct scheduled_run *run)
 	save_those(run, false);
 	save_those(run, true);
 	DOC_EACH (id, named) {
+		const char *group = json_is_string(id.at) ? json_string_value(id.at) : "/";
 		struct pk_err absent = PK_ERR_INIT;
-		json_auto_t *one = json_pack("[O]", id.at);
 
-		json_decref(backup_state_choose_volumes(run->state, one, &absent));
+		json_decref(backup_state_choose_volumes(run->state, group, &absent));
 		if (absent.code == 0)
 			continue;
-		note_failure(run, json_string_value(id.at), absent.text);
+		note_failure(run, group, absent.text);
 		json_array_append(run->chosen, id.at);
 	}
 	DOC_EACH (id, run->omitted)

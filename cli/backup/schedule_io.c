@@ -10,7 +10,6 @@
 #include "cli/backup/scheduled_run_io.h"
 #include "cli/compose/project.h"
 #include "cli/local/local_io.h"
-#include "framework/volumes/shared_claims.h"
 
 #define POLL_MS 1000
 #define BEGIN_MINUTES                                                                              \
@@ -158,35 +157,28 @@ static int check_choice(const json_t *state, const json_t *schedule, struct pk_e
 					  "the volumes of %s are both chosen and excluded",
 					  json_string_value(id.at));
 	*err = PK_ERR_INIT;
-	json_decref(backup_state_choose_volumes(state, named, err));
-	DOC_EACH (id, excluded) {
-		json_auto_t *one = json_pack("[O]", id.at);
-
+	DOC_EACH (id, named)
+		json_decref(backup_state_choose_volumes(state, json_string_value(id.at), err));
+	DOC_EACH (id, excluded)
 		if (!backup_state_has_external_volume(state, json_string_value(id.at)))
-			json_decref(backup_state_choose_volumes(state, one, err));
-	}
+			json_decref(
+				backup_state_choose_volumes(state, json_string_value(id.at), err));
 	return err->code;
 }
 
 static void say_stops(json_t *members, const json_t *holder)
 {
-	const char *id, *use;
-	json_t *service, *set;
+	const char *id, *set = value_str(holder, "set");
+	json_t *service;
 
 	if (!backup_is_set(holder) && value_at(holder, "labels." PREPARE_LABEL) == NULL)
 		cli_say("Each backup stops %s for the last copy, because it has no "
 			"label " PREPARE_LABEL ".",
 			value_str(holder, "id"));
-	json_object_foreach (value_flag(holder, "shared") ? members : NULL, id, service) {
-		json_auto_t *uses = shared_volumes_of(service);
-		bool shares = false;
-
-		json_object_foreach (uses, use, set)
-			shares |= json_equal(set, value_at(holder, "set"));
-		if (shares)
+	json_object_foreach (value_flag(holder, "shared") ? members : NULL, id, service)
+		if (backup_service_shares(service, set))
 			cli_say("Each backup stops %s for the last copy, because it shares %s.", id,
-				value_str(holder, "set"));
-	}
+				set);
 }
 
 /* Checks the choice of volumes against the cluster, and says which services each backup will interrupt or lack. */
@@ -241,15 +233,11 @@ int cmd_backups_unschedule(struct remote *r)
 
 /* ---- running ---- */
 
-struct machine_name {
-	char text[HOST_NAME_MAX + 1];
-};
-
-static struct machine_name own_name(void)
+static const char *own_name(void)
 {
-	struct machine_name name = { "unnamed" };
+	static char name[HOST_NAME_MAX + 1] = "unnamed";
 
-	pk_ignore(gethostname(name.text, sizeof(name.text)), "the name is only shown");
+	pk_ignore(gethostname(name, sizeof(name)), "the name is only shown");
 	return name;
 }
 
@@ -347,7 +335,7 @@ int cmd_backups_cancel(struct remote *r)
 			if (value_flag(status, "running"))
 				cli_say("That backup has ended, and the next one has begun.");
 			else if (value_count(status, "stopped") == 0 ||
-				 (rc = scheduled_run_clean_up(r, own_name().text)) == 0)
+				 (rc = scheduled_run_clean_up(r, own_name())) == 0)
 				cli_say("No backup is running. The schedule stays.");
 			return rc;
 		}
@@ -366,12 +354,12 @@ int cmd_backups_run(struct remote *r)
 		return r->err.code;
 	r->timeout_ms = MAX(r->timeout_ms, ELECTION_MS);
 	if (r->cli->set.backup_due)
-		return run_what_is_due(r, own_name().text, status);
+		return run_what_is_due(r, own_name(), status);
 	if (backup_send(r, "POST", BACKUPS_ROUTE "/request", NULL, &request) != 0)
 		return r->err.code;
 	if (r->cli->set.backup_here ||
 	    r->context.gateways.count == 0) /* a local cluster has no timer */
-		return scheduled_run_make(r, own_name().text, status);
+		return scheduled_run_make(r, own_name(), status);
 	int rc = await_run(r, value_int(request, "number"));
 	cli_progress_end();
 	if (rc == 0)

@@ -1,9 +1,12 @@
 #include "cli/backup/scheduled_run_io.h"
 
+#include "base/mem.h"
 #include "cli/backup/lease_io.h"
 
 #define SILENCE_MS (4 * 60000) /* less than a claim lasts */
 #define CANCELLED  "it was cancelled"
+#define REPORT     BACKUPS_ROUTE "/report"
+#define PROGRESS   BACKUPS_ROUTE "/progress"
 
 /* ---- ending early ---- */
 
@@ -48,22 +51,20 @@ static json_t *report_new(const struct scheduled_run *run)
 	return json_pack("{sI}", "number", (json_int_t)value_int(run->claim, "number"));
 }
 
-int scheduled_run_report(struct scheduled_run *run, const char *holding)
-{
-	json_auto_t *report = report_new(run);
-
-	json_object_set(report, "stopped", run->stopped);
-	json_object_set_new(report, "holding", value_string(holding));
-	return backup_send(run->r, "POST", BACKUPS_ROUTE "/report", report, NULL);
-}
-
 /* Takes `members`. */
-static int report_progress(struct scheduled_run *run, json_t *members)
+static int send_report(struct scheduled_run *run, const char *target, json_t *members)
 {
 	json_auto_t *report = report_new(run);
 
 	json_object_update_new(report, members);
-	return backup_send(run->r, "POST", BACKUPS_ROUTE "/progress", report, NULL);
+	return backup_send(run->r, "POST", target, report, NULL);
+}
+
+int scheduled_run_report(struct scheduled_run *run, const char *holding)
+{
+	return send_report(
+		run, REPORT,
+		json_pack("{sO* so*}", "stopped", run->stopped, "holding", value_string(holding)));
 }
 
 static int report_services(struct scheduled_run *run)
@@ -73,8 +74,9 @@ static int report_services(struct scheduled_run *run)
 
 	json_object_foreach (value_at(run->state, "volumes"), id, snapshots)
 		json_array_append_new(saved, json_string(id));
-	return report_progress(run, json_pack("{so sO*}", "saved", saved, "failed",
-					      value_at(run->state, "unsaved")));
+	return send_report(
+		run, PROGRESS,
+		json_pack("{so sO*}", "saved", saved, "failed", value_at(run->state, "unsaved")));
 }
 
 /* The next run removes this one's lock from the repository, so it must end before its claim does. */
@@ -105,7 +107,7 @@ static int open_repository(struct scheduled_run *run)
 	if (rc == 0)
 		rc = repository_free_from(&run->restic, value_at(run->claim, "deadMachines"));
 
-	return rc == 0 ? report_progress(run, json_pack("{sO}", "repositoryId", id)) : rc;
+	return rc == 0 ? send_report(run, PROGRESS, json_pack("{sO}", "repositoryId", id)) : rc;
 }
 
 /* The report proves that no other run can be writing. */
@@ -187,19 +189,17 @@ static int take_steps(struct scheduled_run *run)
 
 static int report_end(struct scheduled_run *run, int rc)
 {
-	json_auto_t *report = report_new(run);
 	const struct pk_err failure = run->r->err;
-	pk_buf_auto_t summary = PK_BUF_INIT;
+	int reported = send_report(run, REPORT,
+				   json_pack("{sb sO so*}", "ended", true, "stopped", run->stopped,
+					     "error", rc != 0 ? value_string(failure.text) : NULL));
 
-	json_object_update_new(report,
-			       json_pack("{sb sO so*}", "ended", true, "stopped", run->stopped,
-					 "error", rc != 0 ? value_string(failure.text) : NULL));
-	int reported = backup_send(run->r, "POST", BACKUPS_ROUTE "/report", report, NULL);
 	if (rc != 0)
 		return pk_err_set(&run->r->err, PK_EIO, "%s", failure.text);
-	backup_state_describe(run->state, &summary);
-	cli_say("Saved %s, and the users, to %s.", pk_buf_str(&summary),
-		value_str(run->restic.settings, "repository"));
+	pk_text_auto_t *summary = backup_state_describe(run->state,
+							value_count(run->state, "volumes"));
+
+	cli_say("Saved %s, to %s.", summary, value_str(run->restic.settings, "repository"));
 	return reported == 0 && backup_state_is_partial(run->state) ? fail_for_unsaved(run)
 								    : reported;
 }
@@ -240,8 +240,7 @@ int scheduled_run_make(struct remote *r, const char *machine, const json_t *stat
 
 	if (rc != 0)
 		return rc;
-	struct lease *lease = lease_new(r, BACKUPS_ROUTE "/report", report_new(&run), on_renewed,
-					&run);
+	struct lease *lease = lease_new(r, REPORT, report_new(&run), on_renewed, &run);
 	struct interruption signals = interruption_watch(r, on_signal, &run);
 
 	run.limit = net_timer_new(r->loop, on_limit, &run);
