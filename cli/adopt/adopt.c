@@ -8,8 +8,6 @@
 #define OUR_BUILD_USER "paddock "
 #define TRIED_VERSION  "1.12."
 
-static const char *const remark_lists[] = { ADOPT_REFUSED, ADOPT_DIFFERENT, ADOPT_UNREAD };
-
 static const char *after(const char *text, const char *prefix)
 {
 	return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
@@ -21,7 +19,7 @@ static void add_one(json_t *counts, const char *key)
 			    json_integer(json_integer_value(json_object_get(counts, key)) + 1));
 }
 
-/* Until adopt_finish, a list of remarks is an object that maps each sentence to the set of its places. */
+/* Until adopt_finish, a list of remarks is an object that maps each sentence to its places, which are their own keys. */
 json_t *adopt_new(const char *servers, const char *path, bool has_login)
 {
 	return json_pack("{s{so so sb} s[] s[] s[] s[] s{} s{} s{}}", "zk", "servers",
@@ -42,7 +40,7 @@ void adopt_remark(json_t *report, const char *list, const char *where, const cha
 	json_t *places = value_ensure(value_at(report, list), json_string_value(sentence),
 				      json_object());
 	if (place != NULL)
-		value_set_add(places, json_string_value(place));
+		json_object_set(places, json_string_value(place), place);
 }
 
 size_t adopt_count(const json_t *servers, const char *program)
@@ -260,7 +258,7 @@ static bool is_unset(const char *line)
 
 static void add_flag(json_t *table, const char *address, const char *name, const char *value)
 {
-	char *line = pk_asprintf("%s=%s", name, value);
+	pk_text_auto_t *line = pk_asprintf("%s=%s", name, value);
 
 	/* Mesos shows messages, such as its ACLs, on several lines. */
 	for (char *c = line; (c = strpbrk(c, "\r\n")) != NULL;)
@@ -268,7 +266,6 @@ static void add_flag(json_t *table, const char *address, const char *name, const
 	if (*name != '\0' && *name != PK_CHECK_LABEL && *value != '\0' && !is_unset(line))
 		json_array_append_new(value_ensure(table, line, json_array()),
 				      json_string(address));
-	free(line);
 }
 
 void adopt_add_flags(json_t *report, json_t *table, const json_t *daemon, const json_t *flags)
@@ -433,12 +430,10 @@ static void judge_old_state(json_t *report, json_t *old)
 
 static bool has_old_name(const json_t *framework)
 {
-	static const char *const names[] = { "marathon", "metronome", "chronos" };
+	const char *name = value_str(framework, "name");
 
-	for (size_t i = 0; i < PK_COUNT(names); i++)
-		if (after(value_str(framework, "name"), names[i]) != NULL)
-			return true;
-	return false;
+	return after(name, "marathon") != NULL || after(name, "metronome") != NULL ||
+	       after(name, "chronos") != NULL;
 }
 
 static void judge_framework(json_t *report, json_t *framework)
@@ -464,19 +459,15 @@ static void judge_framework(json_t *report, json_t *framework)
 	}
 }
 
-static json_t *list_of_remarks(json_t *remarks)
+static void finish_remarks(json_t *report, const char *name)
 {
-	json_t *list = json_array(), *places, *member;
-	const char *text, *place;
+	json_t *list = json_array(), *places;
+	const char *text;
 
-	json_object_foreach (remarks, text, places) {
-		json_t *where = json_array();
-
-		json_object_foreach (places, place, member)
-			json_array_append_new(where, json_string(place));
-		json_array_append_new(list, json_pack("{ss so}", "text", text, "where", where));
-	}
-	return list;
+	json_object_foreach (value_at(report, name), text, places)
+		json_array_append_new(
+			list, json_pack("{ss so}", "text", text, "where", doc_values(places)));
+	json_object_set_new(report, name, list);
 }
 
 void adopt_finish(json_t *report)
@@ -489,8 +480,8 @@ void adopt_finish(json_t *report)
 	DOC_EACH (old, value_at(report, "schedulers"))
 		judge_old_state(report, old.at);
 	judge_idle_flags(report);
-	for (size_t i = 0; i < PK_COUNT(remark_lists); i++)
-		json_object_set_new(report, remark_lists[i],
-				    list_of_remarks(value_at(report, remark_lists[i])));
+	finish_remarks(report, ADOPT_REFUSED);
+	finish_remarks(report, ADOPT_DIFFERENT);
+	finish_remarks(report, ADOPT_UNREAD);
 	json_object_set_new(report, "steps", adopt_steps(report));
 }

@@ -69,6 +69,8 @@ json_t *adopt_steps(const json_t *report); /* returns the owned `steps` */
 
 #define ADOPT_ROWS_MAX 10
 
+/* Appends "apps 2, pods 1" to an empty buffer, for an object of numbers. */
+void adopt_format_counts(json_t *counts, struct pk_buf *out);
 /* Appends a finished report for people. Unless `all` is set, each list is cut after ADOPT_ROWS_MAX items. */
 void adopt_format(const json_t *report, bool all, struct pk_buf *out);
 

@@ -24,14 +24,14 @@ struct asking {
 };
 
 /* Returns the failure without the address in it, so that equal failures of many daemons become one remark. */
-static char *without_address(const char *failure, const char *address)
+static const char *without_address(const char *failure, const char *address)
 {
 	const char *at = *address != '\0' ? strstr(failure, address) : NULL;
 
 	if (at == NULL)
-		return pk_strdup(failure);
+		return failure;
 	at += strlen(address);
-	return pk_strdup(at + strspn(at, ": "));
+	return at + strspn(at, ": ");
 }
 
 static const char *note_failure(struct asking *k, json_t *daemon, const struct sweep_answer *a)
@@ -39,7 +39,7 @@ static const char *note_failure(struct asking *k, json_t *daemon, const struct s
 	const char *address = value_str(daemon, "address");
 
 	if (a->status == 0) {
-		pk_text_auto_t *failure = without_address(a->failure, address);
+		const char *failure = without_address(a->failure, address);
 		bool is_cut = strstr(failure, "closed") != NULL || strstr(failure, "reset") != NULL;
 
 		adopt_remark(k->report, ADOPT_UNREAD, address, "The %s did not answer %s: %s.%s",
@@ -66,13 +66,28 @@ static bool asked(const struct sweep_answer *a, const char *target)
 	return strcmp(a->target, target) == 0;
 }
 
-/* Returns the owned value of the header for a login option, or a copy of `otherwise` if that option is NULL. */
+/* Returns the owned value of the header for a login option, or NULL if that option is NULL. */
 static char *authorization_of(const char *login)
 {
 	if (login == NULL)
 		return NULL;
 	return strchr(login, ':') != NULL ? pk_basic_authorization(pk_bytes_str(login))
 					  : pk_asprintf("Bearer %s", login);
+}
+
+/* Returns a sweep with the defaults for small answers, which `take` gets together with `k`. */
+static struct sweep sweep_of(struct asking *k, const char *what, const json_t *daemons,
+			     const char *authorization, sweep_take_f *take)
+{
+	return (struct sweep){ .what = what,
+			       .daemons = daemons,
+			       .target = "/version",
+			       .https = k->r->cli->set.tls,
+			       .authorization = authorization,
+			       .timeout_ms = k->r->timeout_ms,
+			       .body_bytes_max = SMALL_BYTES_MAX,
+			       .take = take,
+			       .owner = k };
 }
 
 /* ---- flags ---- */
@@ -212,15 +227,8 @@ int adopt_read_masters(struct remote *r, json_t *report, struct adopt_lists *out
 {
 	json_auto_t *flags = json_object();
 	struct asking k = { r, report, "master", "--login", flags, out };
-	struct sweep sweep = { .what = "masters",
-			       .daemons = value_at(report, "masters"),
-			       .target = "/version",
-			       .https = r->cli->set.tls,
-			       .authorization = r->authorization,
-			       .timeout_ms = r->timeout_ms,
-			       .body_bytes_max = SMALL_BYTES_MAX,
-			       .take = take_master,
-			       .owner = &k };
+	struct sweep sweep = sweep_of(&k, "masters", value_at(report, "masters"), r->authorization,
+				      take_master);
 	json_t *leader = json_array_get(sweep.daemons, 0);
 	int rc = sweep_run(r, &sweep);
 
@@ -257,15 +265,9 @@ int adopt_read_agents(struct remote *r, json_t *report)
 	json_auto_t *flags = json_object();
 	struct asking k = { r, report, "agent", "--agent-login", flags, NULL };
 	pk_text_auto_t *authorization = authorization_of(r->cli->set.agent_login);
-	int rc = sweep_run(r, &(struct sweep){ .what = "agents",
-					       .daemons = value_at(report, "agents"),
-					       .target = "/version",
-					       .https = r->cli->set.tls,
-					       .authorization = authorization,
-					       .timeout_ms = r->timeout_ms,
-					       .body_bytes_max = SMALL_BYTES_MAX,
-					       .take = take_agent,
-					       .owner = &k });
+	struct sweep sweep = sweep_of(&k, "agents", value_at(report, "agents"), authorization,
+				      take_agent);
+	int rc = sweep_run(r, &sweep);
 
 	if (rc == 0)
 		judge_flags(&k, "paddock-agent");
@@ -288,6 +290,7 @@ static int find_scheme(struct remote *r, struct sweep *sweep)
 	struct sweep plain = *sweep;
 
 	plain.target = "/ping";
+	plain.https = false;
 	plain.authorization = NULL;
 	plain.take = take_scheme;
 	plain.owner = &sweep->https;
@@ -314,29 +317,15 @@ int adopt_read_imports(struct remote *r, json_t *report)
 {
 	/* Any client of ZooKeeper can enter an address as a scheduler's, so the masters' login stays away from it. */
 	pk_text_auto_t *authorization = authorization_of(r->cli->set.scheduler_login);
-	int rc = 0;
+	struct asking k = { r, report, "new scheduler", "--scheduler-login", NULL, NULL };
 
 	DOC_EACH (scheduler, value_at(report, "new_schedulers")) {
 		json_auto_t *only = json_pack("[O]", scheduler.at);
-		struct asking k = { .r = r,
-				    .report = report,
-				    .who = "new scheduler",
-				    .login_option = "--scheduler-login" };
-		struct sweep sweep = { .what = "schedulers",
-				       .daemons = only,
-				       .target = value_is(scheduler.at, "kind", "jobs")
-							 ? "/info"
-							 : "/v2/info",
-				       .authorization = authorization,
-				       .timeout_ms = r->timeout_ms,
-				       .body_bytes_max = SMALL_BYTES_MAX,
-				       .take = take_import,
-				       .owner = &k };
+		struct sweep sweep = sweep_of(&k, "schedulers", only, authorization, take_import);
 
-		if (rc == 0 && r->cli->set.tls)
-			rc = find_scheme(r, &sweep);
-		if (rc == 0)
-			rc = sweep_run(r, &sweep);
+		sweep.target = value_is(scheduler.at, "kind", "jobs") ? "/info" : "/v2/info";
+		if ((sweep.https && find_scheme(r, &sweep) != 0) || sweep_run(r, &sweep) != 0)
+			return r->err.code;
 	}
-	return rc;
+	return 0;
 }

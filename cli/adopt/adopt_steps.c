@@ -41,7 +41,7 @@ static void add_action(json_t *step, const char *fmt, ...)
 	va_end(args);
 }
 
-/* Adds a command to the last action. Text from the cluster must have passed through add_word. */
+/* Adds a command to the last action. Text from the cluster must have passed through shell_word. */
 static void add_command(json_t *step, const char *fmt, ...) PK_PRINTF(2, 3);
 static void add_command(json_t *step, const char *fmt, ...)
 {
@@ -53,44 +53,40 @@ static void add_command(json_t *step, const char *fmt, ...)
 	va_end(args);
 }
 
-/* Appends a blank and a word for the shell, in quotes if it needs them. */
-static void add_word(struct pk_buf *line, const char *word)
+/* Returns owned: a blank and one word for the shell, which is `prefix` and `rest`, in quotes if it needs them. */
+static char *shell_word(const char *prefix, const char *rest)
 {
+	pk_text_auto_t *word = pk_asprintf("%s%s", prefix, rest);
+	pk_buf_auto_t quoted = PK_BUF_INIT;
+
 	if (*word != '\0' && word[strspn(word, PLAIN_SIGNS)] == '\0')
-		pk_buf_printf(line, " %s", word);
-	else
-		task_add_shell_word(line, word);
+		return pk_asprintf(" %s", word);
+	task_add_shell_word(&quoted, word);
+	return pk_strdup(pk_buf_str(&quoted));
 }
 
-/* Appends a blank and the address of the store that the new daemons use, between `before` and `path`. */
-static void add_new_url(struct pk_buf *line, const json_t *report, const char *before,
-			const char *path)
+/* Returns the owned URL of a path in the store that the new daemons use. */
+static char *new_url(const json_t *report, const char *path)
 {
-	const char *hosts = value_text(report, "new_store.hosts");
-	const char *login = value_flag(report, "zk.has_login") ? "USER:PASSWORD@" : "";
-	pk_text_auto_t *word = pk_asprintf("%szk://%s%s%s", before, login,
-					   hosts != NULL ? hosts : "NEW_STORE", path);
-
-	add_word(line, word);
+	return pk_asprintf("zk://%s%s%s",
+			   value_flag(report, "zk.has_login") ? "USER:PASSWORD@" : "",
+			   value_text_or(report, "new_store.hosts", "NEW_STORE"), path);
 }
 
-/* Adds the command that gives one of Paddock's units a zk:// URL, and leaves the old program's files alone. */
+/* Adds the command that sets a variable, such as "NAME=", for one of Paddock's units, and leaves the old program's files alone. */
+static void add_setting(json_t *step, const char *unit, const char *variable, const char *value)
+{
+	pk_text_auto_t *word = shell_word(variable, value);
+
+	add_command(step, "echo%s >> /etc/default/%s", word, unit);
+}
+
 static void add_url_setting(json_t *step, const json_t *report, const char *unit,
 			    const char *variable, const char *path)
 {
-	pk_buf_auto_t word = PK_BUF_INIT;
+	pk_text_auto_t *url = new_url(report, path);
 
-	add_new_url(&word, report, variable, path);
-	add_command(step, "echo%s >> /etc/default/%s", pk_buf_str(&word), unit);
-}
-
-static void add_setting(json_t *step, const char *unit, const char *variable, const char *value)
-{
-	pk_buf_auto_t word = PK_BUF_INIT;
-	pk_text_auto_t *assignment = pk_asprintf("%s=%s", variable, value);
-
-	add_word(&word, assignment);
-	add_command(step, "echo%s >> /etc/default/%s", pk_buf_str(&word), unit);
+	add_setting(step, unit, variable, url);
 }
 
 /* ---- 1 and 5: the store ---- */
@@ -109,7 +105,6 @@ static bool is_on_paddock(const json_t *report)
 static void plan_store(json_t *step, const json_t *report)
 {
 	const char *hosts = value_text(report, "new_store.hosts");
-	pk_buf_auto_t sides = PK_BUF_INIT;
 
 	if (is_stage(report, "following")) {
 		set_state(step, "done", "Paddock's store follows ZooKeeper.");
@@ -145,13 +140,11 @@ static void plan_store(json_t *step, const json_t *report)
 				 "address of the machine that will run zk-migrate. "
 				 "NEW_STORE below stands for its addresses; give them to this "
 				 "command with --target-zk.");
-	pk_text_auto_t *source = pk_asprintf("--source-zk=%s", value_str(report, "zk.servers"));
-	pk_text_auto_t *target = pk_asprintf("--target-zk=%s", hosts != NULL ? hosts : "NEW_STORE");
-	add_word(&sides, source);
-	add_word(&sides, target);
+	pk_text_auto_t *source = shell_word("--source-zk=", value_str(report, "zk.servers"));
+	pk_text_auto_t *target = shell_word("--target-zk=", hosts != NULL ? hosts : "NEW_STORE");
 	add_action(step, "Let it copy ZooKeeper's tree and follow every change:");
-	add_command(step, "zk-migrate plan%s", pk_buf_str(&sides));
-	add_command(step, "zk-migrate start%s", pk_buf_str(&sides));
+	add_command(step, "zk-migrate plan%s%s", source, target);
+	add_command(step, "zk-migrate start%s%s", source, target);
 }
 
 static void plan_hand_over(json_t *step, const json_t *report)
@@ -176,9 +169,9 @@ static void plan_hand_over(json_t *step, const json_t *report)
 	add_command(step, "systemctl disable --now zookeeper");
 	add_action(step, "End the migration, and check the result:");
 	add_command(step, "zk-migrate sync stop");
-	pk_buf_auto_t url = PK_BUF_INIT;
-	add_new_url(&url, report, "--zk=", value_str(report, "zk.path"));
-	add_command(step, "paddock adopt%s", pk_buf_str(&url));
+	pk_text_auto_t *url = new_url(report, value_str(report, "zk.path"));
+	pk_text_auto_t *option = shell_word("--zk=", url);
+	add_command(step, "paddock adopt%s", option);
 }
 
 /* ---- 2: the masters ---- */
@@ -267,41 +260,39 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 			       : "any machine");
 	add_url_setting(step, report, unit, "MARATHON_MASTER=", value_str(report, "zk.path"));
 	add_url_setting(step, report, unit, "MARATHON_ZK=", path);
-	add_setting(step, unit, "MARATHON_HTTP_PORT", SCHEDULER_PORT);
-	add_setting(step, unit, "MARATHON_HTTP_ADDRESS", "ADDRESS");
+	add_setting(step, unit, "MARATHON_HTTP_PORT=", SCHEDULER_PORT);
+	add_setting(step, unit, "MARATHON_HTTP_ADDRESS=", "ADDRESS");
 	if (old != NULL)
-		add_setting(step, unit, "MARATHON_AWAIT_IMPORT", "true");
+		add_setting(step, unit, "MARATHON_AWAIT_IMPORT=", "true");
 	if (*value_str(framework, "user") != '\0')
-		add_setting(step, unit, "MARATHON_MESOS_USER", value_str(framework, "user"));
+		add_setting(step, unit, "MARATHON_MESOS_USER=", value_str(framework, "user"));
 	if (framework != NULL && !value_is(framework, "name", "marathon"))
-		add_setting(step, unit, "MARATHON_FRAMEWORK_NAME", value_str(framework, "name"));
+		add_setting(step, unit, "MARATHON_FRAMEWORK_NAME=", value_str(framework, "name"));
 	if (json_array_size(roles) == 1 && !value_lists(roles, "*") &&
 	    json_is_string(json_array_get(roles, 0)))
-		add_setting(step, unit, "MARATHON_MESOS_ROLE",
-			    json_string_value(json_array_get(roles, 0)));
+		add_setting(step, unit,
+			    "MARATHON_MESOS_ROLE=", json_string_value(json_array_get(roles, 0)));
 	add_command(step, "systemctl enable --now %s", unit);
 }
 
 static void add_import(json_t *step, const json_t *old)
 {
 	const char *kind = value_str(old, "kind");
-	pk_buf_auto_t url = PK_BUF_INIT;
+	pk_text_auto_t *url = shell_word("", value_str(old, "url"));
 
-	add_word(&url, value_str(old, "url"));
 	if (value_int(old, "candidates") > 0) {
 		add_action(step,
 			   "Check the import of %s, and correct all problems except that the old "
 			   "scheduler runs:",
 			   value_str(old, "path"));
-		add_command(step, "paddock import %s%s --marathon=ADDRESS:%s --dry-run", kind,
-			    pk_buf_str(&url), SCHEDULER_PORT);
+		add_command(step, "paddock import %s%s --marathon=ADDRESS:%s --dry-run", kind, url,
+			    SCHEDULER_PORT);
 		add_action(step, "On every machine that runs this scheduler:");
 		add_command(step, "systemctl disable --now %s", kind);
 	}
 	add_action(step, "Import %s, and point its clients to the new scheduler:",
 		   value_str(old, "path"));
-	add_command(step, "paddock import %s%s --marathon=ADDRESS:%s", kind, pk_buf_str(&url),
-		    SCHEDULER_PORT);
+	add_command(step, "paddock import %s%s --marathon=ADDRESS:%s", kind, url, SCHEDULER_PORT);
 }
 
 static void plan_schedulers(json_t *step, const json_t *report)

@@ -9,13 +9,9 @@
 
 /* ---- the stage of a migration ---- */
 
-struct stage_question {
-	bool is_denied;
-	int32_t stage; /* -1 until it is known */
-};
-
-static void ask_stage(struct remote *r, struct net_tls *tls, const struct server_health *server,
-		      struct stage_question *q)
+/* Returns -1 if the server does not tell. */
+static int32_t ask_stage(struct remote *r, struct net_tls *tls, const struct server_health *server,
+			 bool *is_denied)
 {
 	struct zk_control control = { .cli = r->cli, .loop = r->loop, .tls = tls };
 	char address[HEALTH_ADDRESS_BYTES];
@@ -27,33 +23,34 @@ static void ask_stage(struct remote *r, struct net_tls *tls, const struct server
 	if (rc == 0)
 		rc = zk_control_ask(&control, ZK_MOVE_STATUS, PK_BYTES_NONE, &body, &err);
 	struct zk_rd in = zk_rd(body);
+	int32_t stage = rc == 0 && zk_move_status_decode(&in, &status) == 0 ? status.stage : -1;
 
-	q->is_denied = rc == PK_EAUTH;
-	if (rc == 0 && zk_move_status_decode(&in, &status) == 0)
-		q->stage = status.stage;
+	*is_denied = rc == PK_EAUTH;
 	zk_control_close(&control);
+	return stage;
 }
 
 static void read_stage(struct remote *r, struct net_tls *tls, const struct health *h,
 		       json_t *report)
 {
-	struct stage_question q = { .stage = -1 };
+	json_t *store = value_at(report, "new_store");
+	bool is_denied = false;
+	int32_t stage = -1;
 
-	for (size_t i = 0; q.stage < 0 && i < h->count; i++)
+	for (size_t i = 0; stage < 0 && i < h->count; i++)
 		if (h->servers[i].answers)
-			ask_stage(r, tls, &h->servers[i], &q);
-	if (q.is_denied)
-		json_object_set_new(value_at(report, "new_store"), "denied", json_true());
-	if (q.stage >= 0)
-		json_object_set_new(value_at(report, "new_store"), "stage",
-				    json_string(zk_move_stage_name(q.stage)));
+			stage = ask_stage(r, tls, &h->servers[i], &is_denied);
+	if (is_denied)
+		json_object_set_new(store, "denied", json_true());
+	if (stage >= 0)
+		json_object_set_new(store, "stage", json_string(zk_move_stage_name(stage)));
 	else
 		adopt_remark(report, ADOPT_UNREAD, value_str(report, "new_store.hosts"),
 			     "The store did not tell whether it follows ZooKeeper.%s",
-			     q.is_denied ? " Run this command on a machine that is in its "
-					   "paddock.migrateFrom, or give the "
-					   "super user's login with --auth."
-					 : "");
+			     is_denied ? " Run this command on a machine that is in its "
+					 "paddock.migrateFrom, or give the "
+					 "super user's login with --auth."
+				       : "");
 }
 
 /* ---- the servers ---- */
@@ -92,16 +89,16 @@ static int read_servers(struct remote *r, struct net_tls *tls, const char *hosts
 	return 0;
 }
 
-/* Without --target-zk, the new store is the one that a Paddock master uses. Returns owned, or NULL. */
-static char *find_new_hosts(struct remote *r, const json_t *report)
+/* Without --target-zk, the new store is the one that a Paddock master uses. Returns NULL if none is known. */
+static const char *find_new_hosts(struct remote *r, const json_t *report)
 {
 	if (r->cli->set.target_zk != NULL)
-		return pk_strdup(r->cli->set.target_zk);
+		return r->cli->set.target_zk;
 	DOC_EACH (master, value_at(report, "masters")) {
 		const char *hosts = value_text(master.at, "store");
 
 		if (hosts != NULL && !value_is(report, "zk.servers", hosts))
-			return pk_strdup(hosts);
+			return hosts;
 	}
 	return NULL;
 }
@@ -130,12 +127,11 @@ static int read_new_store(struct remote *r, struct net_tls *tls, const char *hos
 
 int adopt_read_stores(struct remote *r, json_t *report)
 {
-	const char *hosts = value_str(report, "zk.servers");
+	const char *hosts = value_str(report, "zk.servers"), *new_hosts = find_new_hosts(r, report);
 	json_t *servers = value_at(report, "store");
 	struct health *h = pk_alloc(sizeof(*h));
 	struct cli options = *r->cli;
 	struct net_tls *tls;
-	pk_text_auto_t *new_hosts = NULL;
 
 	options.set.tls = options.set.zk_tls;
 	int rc = cli_tls(&options, &tls, &r->err);
@@ -144,7 +140,7 @@ int adopt_read_stores(struct remote *r, json_t *report)
 	if (rc == 0 && adopt_count(servers, ADOPT_PADDOCK) > 0 && r->cli->set.target_zk == NULL) {
 		json_object_set_new(report, "new_store", json_pack("{ss}", "hosts", hosts));
 		read_stage(r, tls, h, report);
-	} else if (rc == 0 && (new_hosts = find_new_hosts(r, report)) != NULL) {
+	} else if (rc == 0 && new_hosts != NULL) {
 		rc = read_new_store(r, tls, new_hosts, report);
 	}
 	net_tls_free(tls);

@@ -81,8 +81,7 @@ static void add_texts(struct table *t, const json_t *item, const char *members)
 	}
 }
 
-/* Appends "apps 2, pods 1" for an object of numbers. */
-static void add_counts(struct pk_buf *out, json_t *counts)
+void adopt_format_counts(json_t *counts, struct pk_buf *out)
 {
 	const char *name;
 	json_t *count;
@@ -124,7 +123,7 @@ static void scheduler_row(struct table *t, const json_t *scheduler)
 	struct pk_buf counts = PK_BUF_INIT;
 
 	add_texts(t, scheduler, "kind path state storage_version");
-	add_counts(&counts, value_at(scheduler, "counts"));
+	adopt_format_counts(value_at(scheduler, "counts"), &counts);
 	table_take(t, &counts);
 }
 
@@ -162,7 +161,7 @@ static void add_inventory(struct page *p)
 	add_table(p, value_at(p->report, "schedulers"), "kind path state version holds",
 		  scheduler_row);
 	add_heading(p, "Tasks");
-	add_counts(&tasks, value_at(p->report, "tasks"));
+	adopt_format_counts(value_at(p->report, "tasks"), &tasks);
 	add_line(p, 2, "%s",
 		 tasks.len > 0                          ? pk_buf_str(&tasks)
 		 : value_at(p->report, "tasks") != NULL ? "none"

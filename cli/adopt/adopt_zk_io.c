@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "cli/adopt/adopt_io.h"
 #include "recipes/leadership_io.h"
+#include "zkproto/path.h"
 
 #define MASTER_LABEL       "json.info_"
 #define SEARCH_DEPTH_MAX   3
@@ -235,12 +236,8 @@ static int32_t examine(struct search *s, const char *path, struct pk_strs *names
 
 static bool is_worth_searching(const struct search *s, const char *path)
 {
-	size_t depth = 0;
-
-	for (const char *c = path; *c != '\0'; c++)
-		depth += *c == '/';
-	return depth <= SEARCH_DEPTH_MAX && strcmp(path, "/zookeeper") != 0 &&
-	       strcmp(path, s->session.path) != 0;
+	return zk_path_depth(pk_bytes_str(path)) <= SEARCH_DEPTH_MAX &&
+	       strcmp(path, "/zookeeper") != 0 && strcmp(path, s->session.path) != 0;
 }
 
 /* The search is breadth-first, so that the limit cuts off the least likely places. */

@@ -4,6 +4,7 @@
  */
 #include "base/encode.h"
 #include "base/mem.h"
+#include "cli/adopt/adopt.h"
 #include "cli/adopt/import_source_io.h"
 #include "cli/apps/job_io.h"
 #include "cli/table.h"
@@ -68,12 +69,8 @@ static void print_sentences(const char *heading, const json_t *list)
 static void print_report(const json_t *document, const json_t *answer)
 {
 	pk_buf_auto_t line = PK_BUF_INIT;
-	const char *what;
-	json_t *count;
 
-	json_object_foreach (value_at(answer, "counts"), what, count)
-		pk_buf_printf(&line, "%s%s %lld", line.len > 0 ? ", " : "", what,
-			      json_integer_value(count));
+	adopt_format_counts(value_at(answer, "counts"), &line);
 	if (value_at(document, "frameworkId") != NULL)
 		cli_say("Framework: %s", value_str(document, "frameworkId"));
 	if (value_at(document, "storageVersion") != NULL)

@@ -11,32 +11,28 @@
 
 /* ---- ZooKeeper ---- */
 
-/* The strings are borrowed. */
-static void use_access_options(struct cli_settings *to, const struct cli_settings *from)
-{
-	for (size_t i = 0; i < from->auth.count; i++)
-		pk_strs_add(&to->auth, pk_bytes_str(from->auth.items[i]));
-	to->sasl = from->sasl;
-	to->tls = from->zk_tls;
-	to->ca = from->ca;
-	to->cert = from->cert;
-	to->key = from->key;
-	to->key_password_file = from->key_password_file;
-	to->insecure = from->insecure;
-}
-
 int source_session_open(struct remote *r, const char *text, struct source_session *s)
 {
+	const struct cli_settings *given = &r->cli->set;
 	struct election_url url;
 
 	*s = (struct source_session){ .cli.command = r->cli->command, .cli.has_zk_tls = true };
 	if (election_url_parse(&url, text, &r->err) != 0)
 		return r->err.code;
 	s->path = pk_strdup(url.path);
-	s->cli.set.server = pk_strdup(url.servers);
-	s->cli.set.timeout_ms = r->timeout_ms;
-	s->cli.set.session_ms = SESSION_MS;
-	use_access_options(&s->cli.set, &r->cli->set);
+	/* The strings are borrowed, except `server` and those of `auth`. */
+	s->cli.set = (struct cli_settings){ .server = pk_strdup(url.servers),
+					    .timeout_ms = r->timeout_ms,
+					    .session_ms = SESSION_MS,
+					    .sasl = given->sasl,
+					    .tls = given->zk_tls,
+					    .ca = given->ca,
+					    .cert = given->cert,
+					    .key = given->key,
+					    .key_password_file = given->key_password_file,
+					    .insecure = given->insecure };
+	for (size_t i = 0; i < given->auth.count; i++)
+		pk_strs_add(&s->cli.set.auth, pk_bytes_str(given->auth.items[i]));
 	if (url.auth != NULL) {
 		pk_text_auto_t *login = pk_asprintf("digest:%s", url.auth);
 
@@ -52,16 +48,6 @@ void source_session_close(struct source_session *s)
 	pk_strs_release(&s->cli.set.auth);
 	free(s->cli.set.server);
 	free(s->path);
-}
-
-static int refused(struct remote *r, struct zks *z, const char *path, int32_t err)
-{
-	if (err == ZK_ENOAUTH)
-		return pk_err_set(&r->err, PK_EAUTH,
-				  "%s may not be read: write zk://USER:PASSWORD@HOST:PORT/PATH, or "
-				  "give --auth or --sasl",
-				  path);
-	return zks_refused(z, path, err);
 }
 
 /* Paddock's scheduler may have the same path as the old one. It keeps everything in these two folders. */
@@ -160,9 +146,19 @@ static int read_ensemble(struct remote *r, const struct source_session *s, struc
 			 json_t *problems)
 {
 	pk_text_auto_t *failed = NULL;
+
+	if (strcmp(s->path, "/") == 0)
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "the URL needs the old scheduler's path, as in "
+				  "zk://HOST:2181/marathon");
 	int32_t err = import_read_znodes(s->zks, s->path, l, problems, &failed);
 
-	return err == ZK_OK ? 0 : refused(r, s->zks, failed, err);
+	if (err == ZK_ENOAUTH)
+		return pk_err_set(&r->err, PK_EAUTH,
+				  "%s may not be read: write zk://USER:PASSWORD@HOST:PORT/PATH, or "
+				  "give --auth or --sasl",
+				  failed);
+	return err == ZK_OK ? 0 : zks_refused(s->zks, failed, err);
 }
 
 int import_read_source(struct remote *r, const char *source, struct legacy *l, json_t *problems)
@@ -171,10 +167,6 @@ int import_read_source(struct remote *r, const char *source, struct legacy *l, j
 		struct source_session s;
 		int rc = source_session_open(r, source, &s);
 
-		if (rc == 0 && strcmp(s.path, "/") == 0)
-			rc = pk_err_set(&r->err, PK_EINVAL,
-					"the URL needs the old scheduler's path, as in "
-					"zk://HOST:2181/marathon");
 		if (rc == 0)
 			rc = read_ensemble(r, &s, l, problems);
 		source_session_close(&s);
@@ -210,21 +202,6 @@ static void add_tasks(json_t *to, const json_t *tasks, const json_t *agents)
 	}
 }
 
-static json_t *describe_framework(const json_t *f, const json_t *agents)
-{
-	json_t *tasks = json_array(), *roles = json_incref(value_at(f, "roles"));
-	bool is_connected = value_flag(f, "connected") || value_flag(f, "active");
-
-	add_tasks(tasks, value_at(f, "tasks"), agents);
-	add_tasks(tasks, value_at(f, "unreachable_tasks"), agents);
-	return json_pack("{ss ss ss ss so so}", "state",
-			 is_connected ? "connected" : "disconnected", "name", value_str(f, "name"),
-			 "principal", value_str(f, "principal"), "user", value_str(f, "user"),
-			 "roles",
-			 roles != NULL ? roles : json_pack("[s]", value_text_or(f, "role", "*")),
-			 "tasks", tasks);
-}
-
 json_t *import_describe_framework(const json_t *agents, const json_t *answer,
 				  const char *framework_id)
 {
@@ -233,8 +210,19 @@ json_t *import_describe_framework(const json_t *agents, const json_t *answer,
 	bool is_removed = doc_find(value_at(answer, "completed_frameworks"), "id", framework_id) !=
 			  NULL;
 
-	return f != NULL ? describe_framework(f, by_id)
-			 : json_pack("{ss}", "state", is_removed ? "removed" : "unknown");
+	if (f == NULL)
+		return json_pack("{ss}", "state", is_removed ? "removed" : "unknown");
+	json_t *tasks = json_array(), *roles = json_incref(value_at(f, "roles"));
+	bool is_connected = value_flag(f, "connected") || value_flag(f, "active");
+
+	add_tasks(tasks, value_at(f, "tasks"), by_id);
+	add_tasks(tasks, value_at(f, "unreachable_tasks"), by_id);
+	return json_pack("{ss ss ss ss so so}", "state",
+			 is_connected ? "connected" : "disconnected", "name", value_str(f, "name"),
+			 "principal", value_str(f, "principal"), "user", value_str(f, "user"),
+			 "roles",
+			 roles != NULL ? roles : json_pack("[s]", value_text_or(f, "role", "*")),
+			 "tasks", tasks);
 }
 
 int import_ask_master(struct remote *r, const char *framework_id, json_t **out)

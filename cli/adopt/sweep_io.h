@@ -15,6 +15,9 @@ struct sweep_answer {
 	const json_t *json;  /* NULL unless the status is 200 and the body is JSON */
 };
 
+/* Gets each answer, which is borrowed. Returns the daemon's next target, a constant, or NULL. */
+typedef const char *sweep_take_f(void *owner, json_t *daemon, const struct sweep_answer *answer);
+
 struct sweep {
 	const char *what; /* "agents", for the progress line */
 	/* Each element has an `address`, which is HOST:PORT, and may have a `hostname`. With TLS, the daemon's
@@ -25,8 +28,7 @@ struct sweep {
 	const char *authorization; /* the header's value, or NULL */
 	int64_t timeout_ms;        /* for each answer */
 	size_t body_bytes_max;
-	/* Gets each answer, which is borrowed. Returns the daemon's next target, a constant, or NULL. */
-	const char *(*take)(void *owner, json_t *daemon, const struct sweep_answer *answer);
+	sweep_take_f *take;
 	void *owner;
 };
 
