@@ -19,20 +19,27 @@ const char *health_address(const struct server_health *s, char out[HEALTH_ADDRES
 	return out;
 }
 
-/* The value behind `key` at the start of a line; false when there is none. */
-static bool value_of(const char *text, const char *key, char *out, size_t room)
+struct pk_bytes health_value(const char *text, const char *key)
 {
 	size_t len = strlen(key);
 
-	for (const char *at = text; at != NULL && *at != '\0';
-	     at = strchr(at, '\n'), at = at != NULL ? at + 1 : NULL) {
-		if (strncmp(at, key, len) != 0)
-			continue;
-		at += len;
-		snprintf(out, room, "%.*s", (int)strcspn(at, "\n"), at);
-		return true;
+	while (strncmp(text, key, len) != 0) {
+		const char *end = strchr(text, '\n');
+
+		if (end == NULL)
+			return pk_bytes_str("");
+		text = end + 1;
 	}
-	return false;
+	return pk_bytes(text + len, strcspn(text + len, "\n"));
+}
+
+/* Copies that value, and returns whether there is one. */
+static bool value_of(const char *text, const char *key, char *out, size_t room)
+{
+	struct pk_bytes value = health_value(text, key);
+
+	snprintf(out, room, "%.*s", (int)value.len, (const char *)value.data);
+	return value.len > 0;
 }
 
 static int64_t number_of(const char *text, const char *key)
@@ -65,12 +72,9 @@ void health_read_srvr(struct server_health *s, const char *text)
 {
 	char value[96];
 
-	if (!value_of(text, "Waiting: ", s->problem, sizeof(s->problem)))
-		s->problem[0] = '\0';
-	if (!value_of(text, "Conflict: ", s->conflict, sizeof(s->conflict)))
-		s->conflict[0] = '\0';
-	if (!value_of(text, "paddock.diskProblem=", s->disk_problem, sizeof(s->disk_problem)))
-		s->disk_problem[0] = '\0';
+	value_of(text, "Waiting: ", s->problem, sizeof(s->problem));
+	value_of(text, "Conflict: ", s->conflict, sizeof(s->conflict));
+	value_of(text, "paddock.diskProblem=", s->disk_problem, sizeof(s->disk_problem));
 	s->store_id = hex_of(text, "Store id: ");
 	s->digest = hex_of(text, "Tree digest: ");
 	if (value_of(text, "Zookeeper version: ", value, sizeof(value))) {
@@ -307,20 +311,28 @@ static void why_ok(struct health *h, const struct tally *t)
 			 t->voters > 0 ? (t->voters - 1) / 2 : 0, caveat);
 }
 
+/* Puts the cause before the verdict's sentence. If all was well, the text `if_well` replaces that sentence. */
+static void blame(struct health *h, const char *cause, const char *if_well)
+{
+	pk_text_auto_t *rest = h->verdict == HEALTH_OK ? pk_strdup(if_well)
+						       : pk_asprintf("; %s", h->why);
+
+	snprintf(h->why, sizeof(h->why), "%s%s", cause, rest);
+	if (h->verdict == HEALTH_OK)
+		h->verdict = HEALTH_DEGRADED;
+}
+
 /* A disk that is slow or hangs explains the rest, so it is named first. */
 static void blame_disk(struct health *h)
 {
 	for (const struct server_health *s = h->servers; s < h->servers + h->count; s++) {
 		if (s->disk_problem[0] == '\0')
 			continue;
-		pk_text_auto_t *why = pk_asprintf(
-			"%s:%u %.*s; %s", s->host, s->port, (int)strcspn(s->disk_problem, ":"),
-			s->disk_problem,
-			h->verdict == HEALTH_OK ? "writes may wait for it" : h->why);
+		pk_text_auto_t *cause = pk_asprintf("%s:%u %.*s", s->host, s->port,
+						    (int)strcspn(s->disk_problem, ":"),
+						    s->disk_problem);
 
-		snprintf(h->why, sizeof(h->why), "%s", why);
-		if (h->verdict == HEALTH_OK)
-			h->verdict = HEALTH_DEGRADED;
+		blame(h, cause, "; writes may wait for it");
 		return;
 	}
 }
@@ -368,18 +380,6 @@ bool health_compare(struct health *h)
 	return false;
 }
 
-static void blame_conflict(struct health *h)
-{
-	if (!health_compare(h))
-		return;
-	pk_text_auto_t *why = pk_asprintf("its servers do not agree%s%s",
-					  h->verdict != HEALTH_OK ? "; " : "",
-					  h->verdict != HEALTH_OK ? h->why : "");
-	snprintf(h->why, sizeof(h->why), "%s", why);
-	if (h->verdict == HEALTH_OK)
-		h->verdict = HEALTH_DEGRADED;
-}
-
 void health_judge(struct health *h)
 {
 	find_leader(h);
@@ -422,7 +422,8 @@ void health_judge(struct health *h)
 		why_ok(h, &t);
 	}
 	blame_disk(h);
-	blame_conflict(h);
+	if (health_compare(h))
+		blame(h, "its servers do not agree", "");
 }
 
 int health_parse_servers(struct health *h, const char *text, struct pk_err *err)

@@ -66,6 +66,8 @@ struct health {
 
 /* Writes "host:port" or "[v6]:port", or only the host if the port is 0. Returns `out`. */
 const char *health_address(const struct server_health *s, char out[HEALTH_ADDRESS_BYTES]);
+/* Returns the rest of the first line of an answer that begins with `key`; it is empty if there is no such line. */
+struct pk_bytes health_value(const char *text, const char *key);
 /* These four parse one server's answers. Pass "" for an answer that did not come. */
 void health_read_srvr(struct server_health *s, const char *text);
 void health_read_mntr(struct server_health *s, const char *text);

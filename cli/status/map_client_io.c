@@ -88,10 +88,8 @@ static json_t *sorted_links(const json_t *map)
 {
 	size_t count = value_count(map, "links");
 	json_t **all = pk_alloc((count + 1) * sizeof(json_t *)), *links = json_array();
-	json_auto_t *nodes = json_object();
+	json_auto_t *nodes = doc_index(value_at(map, "nodes"), "id");
 
-	DOC_EACH (node, value_at(map, "nodes"))
-		json_object_set(nodes, value_str(node.at, "id"), node.at);
 	for (size_t i = 0; i < count; i++) {
 		all[i] = json_array_get(value_at(map, "links"), i);
 		name_end(all[i], nodes, "from", "from_label");

@@ -72,13 +72,19 @@ static bool name_fits(const char *name, const char *label)
 	       (name_len == label_len || label[label_len - name_len - 1] == '/');
 }
 
+/* Returns whether the name fits the label at one of the two paths. NULL fits all. */
+static bool concerns(const char *name, const json_t *v, const char *from, const char *to)
+{
+	return name == NULL || name_fits(name, value_str(v, from)) ||
+	       name_fits(name, value_str(v, to));
+}
+
 /* ---- paddock map ---- */
 
 static void keep_named(json_t *list, const char *name, const char *from, const char *to)
 {
 	for (size_t k = json_array_size(list); k-- > 0;)
-		if (!name_fits(name, value_str(json_array_get(list, k), from)) &&
-		    !name_fits(name, value_str(json_array_get(list, k), to)))
+		if (!concerns(name, json_array_get(list, k), from, to))
 			json_array_remove(list, k);
 }
 
@@ -135,7 +141,8 @@ static void print_map(const struct cli *cli, const json_t *map, const json_t *li
 int cmd_map(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
-	json_auto_t *map = NULL, *links = NULL, *incidents = NULL;
+	json_auto_t *map = NULL, *links = NULL, *answer = NULL;
+	const char *name = r->cli->args.count > 0 ? r->cli->args.items[0] : NULL;
 	struct map_client m = { .r = r };
 	int64_t at_ms = 0;
 
@@ -146,24 +153,22 @@ int cmd_map(struct remote *r)
 	/* The map is of a recorded moment near at_ms, and the sentences must be of the same moment. */
 	if (rc == 0 && at_ms != 0 && stamp_parse(value_str(map, "time")) > 0)
 		at_ms = stamp_parse(value_str(map, "time"));
-	if (rc == 0)
-		rc = get_incidents(&m, at_ms, &incidents);
-	if (r->cli->args.count > 0) {
-		keep_named(links, r->cli->args.items[0], "from_label", "to_label");
-		keep_named(value_at(incidents, "incidents"), r->cli->args.items[0], "from.label",
-			   "to.label");
-	}
-	if (rc == 0 && set->json) {
+	if (rc != 0 || (rc = get_incidents(&m, at_ms, &answer)) != 0)
+		return rc;
+	json_t *incidents = value_at(answer, "incidents");
+
+	keep_named(links, name, "from_label", "to_label");
+	keep_named(incidents, name, "from.label", "to.label");
+	if (set->json) {
 		json_auto_t *all = json_pack("{sO? sO? sO? sO sO?}", "time", value_at(map, "time"),
-					     "view", value_at(map, "view"), "incidents",
-					     value_at(incidents, "incidents"), "links", links,
-					     "nodes", value_at(map, "nodes"));
+					     "view", value_at(map, "view"), "incidents", incidents,
+					     "links", links, "nodes", value_at(map, "nodes"));
 
 		doc_print(all);
-	} else if (rc == 0) {
-		print_map(r->cli, map, links, value_at(incidents, "incidents"));
+	} else {
+		print_map(r->cli, map, links, incidents);
 	}
-	return rc;
+	return 0;
 }
 
 /* ---- paddock flows ---- */
@@ -176,16 +181,10 @@ struct follower {
 	bool has_headings;
 };
 
-static bool concerns(const struct follower *f, const json_t *v, const char *from, const char *to)
-{
-	return f->name == NULL || name_fits(f->name, value_str(v, from)) ||
-	       name_fits(f->name, value_str(v, to));
-}
-
 static bool has_node(const struct follower *f, const json_t *map)
 {
 	DOC_EACH (node, value_at(map, "nodes")) {
-		if (concerns(f, node.at, "label", "label"))
+		if (concerns(f->name, node.at, "label", "label"))
 			return true;
 	}
 	return f->name == NULL;
@@ -215,7 +214,7 @@ static json_t *take_news(struct follower *f, const json_t *links)
 	json_t *news = json_array(), *now = json_object();
 
 	DOC_EACH (link, links) {
-		if (!concerns(f, link.at, "from_label", "to_label"))
+		if (!concerns(f->name, link.at, "from_label", "to_label"))
 			continue;
 		pk_text_auto_t *key = pk_asprintf(
 			"%s\n%s\n%d/%s", value_str(link.at, "from"), value_str(link.at, "to"),
@@ -241,7 +240,7 @@ static void print_round(struct follower *f, const json_t *map, const json_t *lin
 		const char *detail = value_str(incident.at, "detail");
 		pk_text_auto_t *key = pk_asprintf("%s %s", value_str(incident.at, "id"), detail);
 
-		if (!cli->set.json && concerns(f, incident.at, "from.label", "to.label") &&
+		if (!cli->set.json && concerns(f->name, incident.at, "from.label", "to.label") &&
 		    json_object_get(f->told, key) == NULL)
 			print_incident(cli, incident.at);
 		value_set_add(told, key);

@@ -104,11 +104,9 @@ json_t *report_builds(const json_t *report)
 							     value_str(d.at, "version"),
 							     value_str(d.at, "commit"))
 					       : pk_strdup(value_str(d.at, "version"));
+		json_t *build = value_ensure(builds, name,
+					     json_pack("{s:i, s:[]}", "daemons", 0, "nodes"));
 
-		if (json_object_get(builds, name) == NULL)
-			json_object_set_new(builds, name,
-					    json_pack("{s:i, s:[]}", "daemons", 0, "nodes"));
-		json_t *build = json_object_get(builds, name);
 		json_object_set_new(build, "daemons",
 				    json_integer(value_int(build, "daemons") + 1));
 		if (!value_lists(value_at(build, "nodes"), value_str(d.at, "node")))

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/local/cluster_meet_io.h"
 #include "cli/local/cluster_secure_io.h"
@@ -34,71 +35,72 @@ static void set_number(json_t *o, const char *key, int64_t v)
 	json_object_set_new(o, key, v >= 0 ? json_integer(v) : json_null());
 }
 
+/* An empty text becomes null. */
+static void set_text(json_t *o, const char *key, const char *text)
+{
+	json_object_set_new(o, key, *text != '\0' ? json_string(text) : json_null());
+}
+
+/* Returns -1 unless server i is a running process of a local cluster. */
+static int pid_of(const struct cluster *c, size_t i)
+{
+	return c != NULL && proc_alive(&c->servers[i].proc) ? c->servers[i].proc.pid : -1;
+}
+
+static json_t *server_json(const struct health *h, const struct cluster *c, size_t i)
+{
+	const struct server_health *s = &h->servers[i];
+	pk_text_auto_t *zxid = pk_asprintf("0x%" PRIx64, (uint64_t)s->zxid);
+	json_t *o = json_object();
+
+	if (c != NULL) {
+		set_number(o, "id", c->servers[i].id);
+		set_number(o, "pid", pid_of(c, i));
+		set_number(o, "admin_port", c->servers[i].ports[CLUSTER_ADMIN_PORT]);
+		set_number(o, "metrics_port", c->servers[i].ports[CLUSTER_METRICS_PORT]);
+	}
+	json_object_set_new(o, "host", json_string(s->host));
+	set_number(o, "port", s->port != 0 ? s->port : -1);
+	json_object_set_new(o, "answers", json_boolean(s->answers));
+	json_object_set_new(o, "serving", json_boolean(s->serving));
+	set_text(o, "mode", s->mode);
+	set_text(o, "version", s->version);
+	set_text(o, "zxid", s->serving ? zxid : "");
+	set_number(o, "lag", s->lag);
+	set_number(o, "sessions", s->sessions);
+	set_number(o, "connections", s->connections);
+	set_number(o, "znodes", s->znodes);
+	set_number(o, "ephemerals", s->ephemerals);
+	set_number(o, "watches", s->watches);
+	set_number(o, "data_bytes", s->data_bytes);
+	set_number(o, "outstanding", s->outstanding);
+	set_number(o, "open_files", s->fds);
+	set_number(o, "uptime_ms", s->uptime_ms);
+	set_number(o, "peers_by_address", s->by_address);
+	json_object_set_new(o, "latency_avg_ms",
+			    s->latency_avg_ms >= 0 ? json_real(s->latency_avg_ms) : json_null());
+	set_text(o, "error", s->error);
+	if (s->problem[0] != '\0')
+		set_text(o, "problem", s->problem);
+	if (json_is_array(s->rows))
+		json_object_set(o, "problems", s->rows);
+	if (s->store_id != 0)
+		json_object_set_new(o, "store_id", json_sprintf("%016" PRIx64, s->store_id));
+	return o;
+}
+
 static void status_json(const struct health *h, const struct cluster *c, json_t *daemons,
 			const json_t *report, const json_t *troubles)
 {
-	json_t *list = json_array();
-	char zxid[32];
+	json_auto_t *root = json_pack("{s:s, s:s}", "health", verdict_names[h->verdict], "summary",
+				      h->why);
 
-	for (size_t i = 0; i < h->count; i++) {
-		const struct server_health *s = &h->servers[i];
-		json_t *o = json_object();
-
-		if (c != NULL) {
-			json_object_set_new(o, "id", json_integer(c->servers[i].id));
-			json_object_set_new(o, "pid",
-					    proc_alive(&c->servers[i].proc)
-						    ? json_integer(c->servers[i].proc.pid)
-						    : json_null());
-			json_object_set_new(o, "admin_port",
-					    json_integer(c->servers[i].ports[CLUSTER_ADMIN_PORT]));
-			json_object_set_new(
-				o, "metrics_port",
-				json_integer(c->servers[i].ports[CLUSTER_METRICS_PORT]));
-		}
-		json_object_set_new(o, "host", json_string(s->host));
-		set_number(o, "port", s->port != 0 ? s->port : -1);
-		json_object_set_new(o, "answers", json_boolean(s->answers));
-		json_object_set_new(o, "serving", json_boolean(s->serving));
-		json_object_set_new(o, "mode",
-				    s->mode[0] != '\0' ? json_string(s->mode) : json_null());
-		json_object_set_new(o, "version",
-				    s->version[0] != '\0' ? json_string(s->version) : json_null());
-		snprintf(zxid, sizeof(zxid), "0x%" PRIx64, (uint64_t)s->zxid);
-		json_object_set_new(o, "zxid", s->serving ? json_string(zxid) : json_null());
-		set_number(o, "lag", s->lag);
-		set_number(o, "sessions", s->sessions);
-		set_number(o, "connections", s->connections);
-		set_number(o, "znodes", s->znodes);
-		set_number(o, "ephemerals", s->ephemerals);
-		set_number(o, "watches", s->watches);
-		set_number(o, "data_bytes", s->data_bytes);
-		set_number(o, "outstanding", s->outstanding);
-		set_number(o, "open_files", s->fds);
-		set_number(o, "uptime_ms", s->uptime_ms);
-		set_number(o, "peers_by_address", s->by_address);
-		json_object_set_new(o, "latency_avg_ms",
-				    s->latency_avg_ms >= 0 ? json_real(s->latency_avg_ms)
-							   : json_null());
-		json_object_set_new(o, "error",
-				    s->error[0] != '\0' ? json_string(s->error) : json_null());
-		if (s->problem[0] != '\0')
-			json_object_set_new(o, "problem", json_string(s->problem));
-		if (json_is_array(s->rows))
-			json_object_set(o, "problems", s->rows);
-		if (s->store_id != 0)
-			json_object_set_new(o, "store_id",
-					    json_sprintf("%016" PRIx64, s->store_id));
-		json_array_append_new(list, o);
-	}
-	json_auto_t *root = json_pack("{s:s, s:s, s:o, s:o}", "health", verdict_names[h->verdict],
-				      "summary", h->why, "leader",
-				      h->leader >= 0 && c != NULL
-					      ? json_integer(c->servers[h->leader].id)
-				      : h->leader >= 0 ? json_integer(h->leader)
-						       : json_null(),
-				      "servers", list);
 	PK_ASSERT(root != NULL);
+	set_number(root, "leader",
+		   h->leader >= 0 && c != NULL ? c->servers[h->leader].id : h->leader);
+	json_t *list = value_ensure(root, "servers", json_array());
+	for (size_t i = 0; i < h->count; i++)
+		json_array_append_new(list, server_json(h, c, i));
 	if (h->conflict[0] != '\0')
 		json_object_set_new(root, "conflict", value_string(h->conflict));
 	if (daemons != NULL)
@@ -164,8 +166,7 @@ static void status_table(const struct cli *cli, const struct health *h, const st
 		enum cli_colour colour = !s->serving && s->port != 0 ? CLI_RED
 					 : (int)i == h->leader       ? CLI_GREEN
 								     : CLI_PLAIN;
-		int pid = c != NULL && proc_alive(&c->servers[i].proc) ? c->servers[i].proc.pid
-								       : -1;
+		int pid = pid_of(c, i);
 
 		snprintf(zxid, sizeof(zxid), "0x%" PRIx64, (uint64_t)s->zxid);
 		printf("%-3d %-21s %s%-11s%s %-14s", c != NULL ? c->servers[i].id : (int)i + 1,
@@ -240,25 +241,23 @@ static void degrade_by_rows(struct health *h)
 		degrade(h, count);
 }
 
-static int show(const struct cli *cli, struct place *p, struct health *h, struct net_loop *l,
-		struct net_tls *tls)
+static int show(struct remote *r, struct place *p, struct health *h, struct net_tls *tls)
 {
+	const struct cli *cli = r->cli;
 	const struct cluster *c = p->kind == PLACE_CLUSTER ? &p->cluster : NULL;
-	int64_t timeout_ms = cli->set.timeout_ms < ASK_MS ? cli->set.timeout_ms : ASK_MS;
+	int64_t timeout_ms = MIN(cli->set.timeout_ms, ASK_MS);
+	bool well = true;
 
 	if (c != NULL)
-		health_ask(h, l, tls, timeout_ms);
+		health_ask(h, r->loop, tls, timeout_ms);
 	else
-		look_at_named(cli, h, l, tls, timeout_ms);
-	health_ask_alone(h, l, tls, timeout_ms);
+		look_at_named(cli, h, r->loop, tls, timeout_ms);
+	health_ask_alone(h, r->loop, tls, timeout_ms);
 	if (p->kind == PLACE_LAST_HOPE && !h->servers[0].answers)
 		return no_cluster(cli, p);
-
-	struct remote r = remote_on(cli, l);
-	bool well = true;
-	json_auto_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(&r, c, &well)
+	json_auto_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(r, c, &well)
 								: NULL;
-	json_auto_t *troubles = daemons != NULL ? troubles_of_local(&r, c, h, daemons) : NULL;
+	json_auto_t *troubles = daemons != NULL ? troubles_of_local(r, c, h, daemons) : NULL;
 
 	if (!well || value_flag(troubles, "degraded"))
 		degrade(h, value_int(troubles, "count"));
@@ -271,8 +270,35 @@ static int show(const struct cli *cli, struct place *p, struct health *h, struct
 		daemons_status_print(daemons);
 		troubles_print(cli, troubles);
 	}
-	remote_release(&r);
 	return exits[h->verdict];
+}
+
+static int status_by_servers(struct remote *r)
+{
+	const struct cli *cli = r->cli;
+	struct place p = PLACE_INIT;
+	struct health h = { 0 };
+	struct net_tls *tls = NULL;
+	int rc = place_find(&p, cli->set.server, cli->set.dir, &r->err);
+	int failed = rc == PK_ENOENT ? CLI_NO_CLUSTER : CLI_FAILED;
+
+	if (rc == 0 && p.kind == PLACE_CLUSTER) {
+		pk_ignore(cluster_meet(&p.cluster, r->loop), "the servers say it");
+		cluster_health_targets(&p.cluster, &h);
+	} else if (rc == 0) {
+		rc = health_parse_servers(&h, p.servers, &r->err);
+	}
+	if (rc == 0)
+		rc = cli_tls(cli, &tls, &r->err);
+	if (rc == 0 && tls == NULL && p.kind == PLACE_CLUSTER)
+		tls = cluster_admin_tls(&p.cluster);
+	int status = rc == 0 ? show(r, &p, &h, tls)
+			     : cli_fail(cli, rc == PK_EINVAL ? CLI_USAGE : failed, "%s",
+					r->err.text);
+	health_release(&h);
+	place_release(&p);
+	net_tls_free(tls);
+	return status;
 }
 
 /* ---- through a gateway ---- */
@@ -342,21 +368,21 @@ static bool names_nothing(const struct cli *cli)
 	return nothing;
 }
 
-#define NO_GATEWAY 100 /* not an exit status: the command means the store's servers */
+/* ---- the command ---- */
 
-static int status_by_gateway(struct remote *r)
+static int show_status(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
 	bool has_flag = set->context != NULL || set->gateway != NULL;
 	json_auto_t *report = NULL;
 
 	if (set->server != NULL || (!has_flag && cli_variable("PADDOCK_SERVER") != NULL))
-		return NO_GATEWAY;
+		return status_by_servers(r);
 	int rc = gateway_use_named(r);
 	if (rc == 0 && names_nothing(r->cli))
 		rc = gateway_use_saved(r);
 	if (rc <= 0)
-		return rc < 0 ? rc : NO_GATEWAY;
+		return rc < 0 ? rc : status_by_servers(r);
 	gateway_choose(r);
 	json_auto_t *troubles = troubles_from_gateway(r);
 	if (r->status == 0)
@@ -369,41 +395,7 @@ static int status_by_gateway(struct remote *r)
 	return rc == 0 ? show_report(r, report, troubles) : rc;
 }
 
-/* ---- the command ---- */
-
-static int status_by_servers(const struct cli *cli)
-{
-	struct place p = PLACE_INIT;
-	struct health h = { 0 };
-	struct pk_err err = PK_ERR_INIT;
-	struct net_loop *l = net_loop_new(&err);
-	struct net_tls *tls = NULL;
-	int rc = l != NULL ? place_find(&p, cli->set.server, cli->set.dir, &err) : err.code;
-	int failed = rc == PK_ENOENT ? CLI_NO_CLUSTER : CLI_FAILED;
-
-	if (rc == 0 && p.kind == PLACE_CLUSTER) {
-		pk_ignore(cluster_meet(&p.cluster, l), "the servers say it");
-		cluster_health_targets(&p.cluster, &h);
-	} else if (rc == 0) {
-		rc = health_parse_servers(&h, p.servers, &err);
-	}
-	if (rc == 0)
-		rc = cli_tls(cli, &tls, &err);
-	if (rc == 0 && tls == NULL && p.kind == PLACE_CLUSTER)
-		tls = cluster_admin_tls(&p.cluster);
-	int status = rc == 0 ? show(cli, &p, &h, l, tls)
-			     : cli_fail(cli, rc == PK_EINVAL ? CLI_USAGE : failed, "%s", err.text);
-	health_release(&h);
-	place_release(&p);
-	net_tls_free(tls);
-	if (l != NULL)
-		net_loop_free(l);
-	return status;
-}
-
 int cmd_status(const struct cli *cli)
 {
-	int status = remote_run(cli, status_by_gateway);
-
-	return status != NO_GATEWAY ? status : status_by_servers(cli);
+	return remote_run(cli, show_status);
 }

@@ -72,10 +72,8 @@ static json_t *daemon_list_of(struct remote *r, const struct cluster *c, const s
 			      const json_t *daemons)
 {
 	json_t *daemon_list = daemon_list_new();
-	const json_t *row;
-	size_t i;
 
-	for (i = 0; i < store->count; i++) {
+	for (size_t i = 0; i < store->count; i++) {
 		const struct server_health *s = &store->servers[i];
 		json_t *daemon = daemon_list_daemon(daemon_list, "store", s->host, s->port);
 
@@ -87,7 +85,8 @@ static json_t *daemon_list_of(struct remote *r, const struct cluster *c, const s
 		json_object_set_new(daemon, "state", json_string("silent"));
 		daemon_list_problem(daemon, s->answers ? "does not serve." : "does not answer.");
 	}
-	json_array_foreach (daemons, i, row) {
+	DOC_EACH (each, daemons) {
+		const json_t *row = each.at;
 		const char *kind = value_is(row, "kind", "marathon") ? "scheduler"
 								     : value_str(row, "kind");
 		uint16_t port = (uint16_t)value_int(row, "port");
@@ -95,7 +94,7 @@ static json_t *daemon_list_of(struct remote *r, const struct cluster *c, const s
 		if (value_is(row, "kind", "master") && value_is(row, "state", "leading"))
 			daemon_list_add_candidate(daemon_list, kind, value_str(row, "host"), port);
 		add_problems_of(r, daemon_list, kind, row);
-		if (!is_missing(c, i, row))
+		if (!is_missing(c, each.index, row))
 			continue;
 		json_t *daemon = daemon_list_daemon(daemon_list, kind, value_str(row, "host"),
 						    port);
@@ -106,18 +105,6 @@ static json_t *daemon_list_of(struct remote *r, const struct cluster *c, const s
 	}
 	daemon_list_conclude(daemon_list);
 	return daemon_list;
-}
-
-/* The report borrows *document and *failure, which are owned. */
-static struct trouble_report ask(struct remote *r, int64_t port, enum trouble_source source,
-				 json_t **document, char **failure)
-{
-	const struct request q = { .target = troubles_target(source), .timeout_ms = DAEMON_MS };
-	struct peer peer = remote_local_peer(r, (uint16_t)port);
-
-	if (port != 0 && remote_ask(r, &peer, &q, document) != 0)
-		*failure = pk_strdup(r->err.text);
-	return (struct trouble_report){ *document, *failure, false };
 }
 
 static json_t *merge_here(struct remote *r, const struct cluster *c, const struct health *store,
@@ -135,8 +122,14 @@ static json_t *merge_here(struct remote *r, const struct cluster *c, const struc
 	struct trouble_report reports[TROUBLE_SOURCES];
 	char *failures[TROUBLE_SOURCES] = { 0 };
 
-	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++)
-		reports[s] = ask(r, ports[s], s, &documents[s], &failures[s]);
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++) {
+		const struct request q = { .target = troubles_target(s), .timeout_ms = DAEMON_MS };
+		struct peer peer = remote_local_peer(r, (uint16_t)ports[s]);
+
+		if (ports[s] != 0 && remote_ask(r, &peer, &q, &documents[s]) != 0)
+			failures[s] = pk_strdup(r->err.text);
+		reports[s] = (struct trouble_report){ documents[s], failures[s], false };
+	}
 	json_t *list = troubles_merge(reports, NULL);
 
 	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++) {
