@@ -12,12 +12,9 @@
 
 bool local_clients_available(const struct cli *cli)
 {
-	struct cluster c = CLUSTER_INIT;
-	bool available = cluster_dir(cli->set.dir, &c.dir, &PK_ERR_INIT) == 0 &&
-			 cluster_is_secure(&c);
+	cluster_auto_t c = CLUSTER_INIT;
 
-	cluster_release(&c);
-	return available;
+	return cluster_dir(cli->set.dir, &c.dir, &PK_ERR_INIT) == 0 && cluster_is_secure(&c);
 }
 
 /* Locks the cluster, and returns its list, owned; or NULL. */
@@ -51,11 +48,9 @@ static int save_list(const struct cluster *c, const json_t *list, struct pk_err 
 
 json_t *local_clients_list(const struct cli *cli, struct pk_err *err)
 {
-	struct cluster c = CLUSTER_INIT;
-	json_t *list = open_list(cli, &c, err);
+	cluster_auto_t c = CLUSTER_INIT;
 
-	cluster_release(&c);
-	return list;
+	return open_list(cli, &c, err);
 }
 
 static json_t *sign(const struct cluster *c, const json_t *wish, struct pk_err *err)
@@ -67,45 +62,39 @@ static json_t *sign(const struct cluster *c, const json_t *wish, struct pk_err *
 						    .node_id = id,
 						    .life_s = value_int(wish, "life_s"),
 						    .now_s = net_wall_ms() / 1000 };
-	json_t *answer = NULL;
 
 	trust_node_id_make(id);
 	cluster_connect_string(c, &servers);
-	if (cluster_secure_read(c, "authority.pem", &authority, err) == 0 &&
-	    trust_certificates_of(pk_buf_bytes(&authority), &ca, err) == 0 &&
+	if (cluster_secure_read(c, "authority.pem", &authority, err) != 0 ||
+	    trust_certificates_of(pk_buf_bytes(&authority), &ca, err) != 0 ||
 	    trust_sign(pk_buf_bytes(&authority), &request, pk_bytes_str(value_str(wish, "request")),
-		       &certificate, err) == 0)
-		answer = json_pack("{s:s, s:s, s:I, s:{s:s}, s:s}", "id", id, "certificate",
-				   pk_buf_str(&certificate), "expires",
-				   (json_int_t)request.now_s + request.life_s, "ca", AUTHORITY,
-				   pk_buf_str(&ca), "servers", pk_buf_str(&servers));
-	return answer;
+		       &certificate, err) != 0)
+		return NULL;
+	return json_pack("{s:s, s:s, s:I, s:{s:s}, s:s}", "id", id, "certificate",
+			 pk_buf_str(&certificate), "expires",
+			 (json_int_t)request.now_s + request.life_s, "ca", AUTHORITY,
+			 pk_buf_str(&ca), "servers", pk_buf_str(&servers));
 }
 
-static json_t *add(const struct cluster *c, json_t *list, const json_t *wish, struct pk_err *err)
+json_t *local_clients_add(const struct cli *cli, const json_t *wish, struct pk_err *err)
 {
+	cluster_auto_t c = CLUSTER_INIT;
+	json_auto_t *list = open_list(cli, &c, err);
+
+	if (list == NULL)
+		return NULL;
 	if (value_count(list, "clients") + value_count(list, "revoked") >= CLIENTS_MAX) {
 		pk_err_set(err, PK_ELIMIT, "a local cluster issues at most %d client certificates",
 			   CLIENTS_MAX);
 		return NULL;
 	}
-	json_auto_t *answer = sign(c, wish, err);
+	json_auto_t *answer = sign(&c, wish, err);
 	if (answer == NULL)
 		return NULL;
 	json_object_set_new(value_at(list, "clients"), value_str(answer, "id"),
 			    json_pack("{s:O, s:O, s:s}", "name", value_at(wish, "name"), "expires",
 				      value_at(answer, "expires"), "authority", AUTHORITY));
-	return save_list(c, list, err) == 0 ? json_incref(answer) : NULL;
-}
-
-json_t *local_clients_add(const struct cli *cli, const json_t *wish, struct pk_err *err)
-{
-	struct cluster c = CLUSTER_INIT;
-	json_auto_t *list = open_list(cli, &c, err);
-	json_t *answer = list != NULL ? add(&c, list, wish, err) : NULL;
-
-	cluster_release(&c);
-	return answer;
+	return save_list(&c, list, err) == 0 ? json_incref(answer) : NULL;
 }
 
 static int tell_servers(const struct cluster *c, const json_t *revoked, struct pk_err *err)
@@ -125,13 +114,16 @@ static int tell_servers(const struct cluster *c, const json_t *revoked, struct p
 }
 
 /* The list is saved last, so that an interrupted command can be repeated. */
-static json_t *revoke_matching(const struct cluster *c, json_t *list, const char *name_or_id,
-			       struct pk_err *err)
+json_t *local_clients_revoke(const struct cli *cli, const char *name_or_id, struct pk_err *err)
 {
+	cluster_auto_t c = CLUSTER_INIT;
+	json_auto_t *list = open_list(cli, &c, err);
 	json_t *clients = value_at(list, "clients"), *revoked = value_at(list, "revoked"), *client;
 	json_auto_t *chosen = json_object();
 	const char *id;
 
+	if (list == NULL)
+		return NULL;
 	json_object_foreach (clients, id, client)
 		if (value_is(client, "name", name_or_id) || strcmp(id, name_or_id) == 0)
 			json_object_set(chosen, id, client);
@@ -143,17 +135,7 @@ static json_t *revoke_matching(const struct cluster *c, json_t *list, const char
 		pk_err_set(err, PK_ESTATE,
 			   "no client certificate has that name or id; paddock client list shows "
 			   "them");
-	else if (tell_servers(c, revoked, err) == 0 && save_list(c, list, err) == 0)
+	else if (tell_servers(&c, revoked, err) == 0 && save_list(&c, list, err) == 0)
 		return json_incref(chosen);
 	return NULL;
-}
-
-json_t *local_clients_revoke(const struct cli *cli, const char *name_or_id, struct pk_err *err)
-{
-	struct cluster c = CLUSTER_INIT;
-	json_auto_t *list = open_list(cli, &c, err);
-	json_t *answer = list != NULL ? revoke_matching(&c, list, name_or_id, err) : NULL;
-
-	cluster_release(&c);
-	return answer;
 }

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -12,6 +11,13 @@
 #include "cli/local/zoo_cfg.h"
 
 #define CFG_BYTES_MAX (1u << 20)
+
+/* The ports that have a setting of their own. The others are in the lines server.N. */
+static const char *const port_keys[CLUSTER_PORTS] = {
+	[CLUSTER_CLIENT_PORT] = "clientPort",
+	[CLUSTER_ADMIN_PORT] = "admin.serverPort",
+	[CLUSTER_METRICS_PORT] = "metricsProvider.httpPort",
+};
 
 /* ---- zoo.cfg ---- */
 
@@ -57,18 +63,11 @@ static void read_port(const char *text, uint16_t *port)
 static void read_ports(struct cluster *c)
 {
 	for (size_t i = 0; i < c->count; i++) {
-		struct cluster_server *s = &c->servers[i];
-		const struct {
-			const char *key;
-			uint16_t *port;
-		} ports[] = { { "clientPort", &s->ports[CLUSTER_CLIENT_PORT] },
-			      { "admin.serverPort", &s->ports[CLUSTER_ADMIN_PORT] },
-			      { "metricsProvider.httpPort", &s->ports[CLUSTER_METRICS_PORT] } };
+		for (size_t k = 0; k < CLUSTER_PORTS; k++) {
+			pk_text_auto_t *text = port_keys[k] != NULL ? setting(c, i, port_keys[k])
+								    : NULL;
 
-		for (size_t k = 0; k < PK_COUNT(ports); k++) {
-			pk_text_auto_t *text = setting(c, i, ports[k].key);
-
-			read_port(text, ports[k].port);
+			read_port(text, &c->servers[i].ports[k]);
 		}
 	}
 }
@@ -79,30 +78,18 @@ static void read_ports(struct cluster *c)
  * (owned), or NULL. */
 static char *root_of_data(const struct cluster *c, size_t i)
 {
-	char *data = setting(c, i, "dataDir");
-	char tail[32];
-	int n = snprintf(tail, sizeof(tail), "/server.%d/data", c->servers[i].id);
-	size_t len = data != NULL ? strlen(data) : 0;
+	pk_text_auto_t *data = setting(c, i, "dataDir");
+	pk_text_auto_t *tail = pk_asprintf("/server.%d/data", c->servers[i].id);
 
-	if (data != NULL && len > (size_t)n && *data == '/' &&
-	    strcmp(data + len - (size_t)n, tail) == 0) {
-		data[len - (size_t)n] = '\0';
-		return data;
-	}
-	free(data);
-	return NULL;
-}
-
-static bool exists_in(const char *dir, const char *name)
-{
-	pk_text_auto_t *path = pk_asprintf("%s/%s", dir, name);
-
-	return access(path, F_OK) == 0;
+	if (data == NULL || *data != '/' || strlen(data) <= strlen(tail))
+		return NULL;
+	size_t len = strlen(data) - strlen(tail);
+	return strcmp(data + len, tail) == 0 ? pk_strndup(data, len) : NULL;
 }
 
 static bool has_data(const char *dir)
 {
-	return exists_in(dir, "state-current") || exists_in(dir, "log");
+	return cluster_has_entry(dir, "state-current") || cluster_has_entry(dir, "log");
 }
 
 /* For a folder without a note, returns whether server i's old place holds data that no cluster.json
@@ -111,29 +98,20 @@ static bool stray_data(const struct cluster *c, size_t i, const char *old)
 {
 	pk_text_auto_t *there = pk_asprintf("%s/server.%d/data", old, c->servers[i].id);
 
-	return c->home_path == NULL && !exists_in(old, "cluster.json") && has_data(there);
-}
-
-static bool data_here(const struct cluster *c, size_t i)
-{
-	pk_text_auto_t *here = cluster_server_path(c, i, "data");
-
-	return has_data(here);
+	return c->home_path == NULL && !cluster_has_entry(old, "cluster.json") && has_data(there);
 }
 
 /* Returns the owned path that this folder was moved or copied from, or NULL if it is where it
  * was. */
 static char *old_home(const struct cluster *c)
 {
-	char *path = c->home_path != NULL ? pk_strdup(c->home_path) : root_of_data(c, 0);
-	bool same = path == NULL || file_id_same(file_id_of(path), file_id_of(c->dir));
+	pk_text_auto_t *path = c->home_path != NULL ? pk_strdup(c->home_path) : root_of_data(c, 0);
+	pk_text_auto_t *here = cluster_server_path(c, 0, "data");
 
-	/* A user may also have put the data elsewhere; the only data are then at that path. */
-	if (same || (stray_data(c, 0, path) && !data_here(c, 0))) {
-		free(path);
+	if (path == NULL || file_id_same(file_id_of(path), file_id_of(c->dir)))
 		return NULL;
-	}
-	return path;
+	/* A user may also have put the data elsewhere; the only data are then at that path. */
+	return stray_data(c, 0, path) && !has_data(here) ? NULL : pk_strdup(path);
 }
 
 /* Is this the very folder that the note, or else zoo.cfg, was written for? */
@@ -141,9 +119,8 @@ static bool at_home(const struct cluster *c)
 {
 	if (c->home_path != NULL)
 		return file_id_same(c->home, file_id_of(c->dir));
-	char *old = old_home(c);
+	pk_text_auto_t *old = old_home(c);
 
-	free(old);
 	return old == NULL;
 }
 
@@ -206,19 +183,18 @@ static int check_stray(const struct cluster *c, size_t i, const char *old, struc
 static int check_outside(const struct cluster *c, size_t i, const char *old, struct pk_err *err)
 {
 	static const char *const keys[] = { "dataDir", "dataLogDir" };
-	int rc = 0;
 
-	for (size_t k = 0; rc == 0 && k < PK_COUNT(keys); k++) {
+	for (size_t k = 0; k < PK_COUNT(keys); k++) {
 		pk_text_auto_t *value = setting(c, i, keys[k]);
 
 		if (value != NULL && *value == '/')
-			rc = pk_err_set(
+			return pk_err_set(
 				err, PK_EFOREIGN,
 				"this is a copy of %s, and %s=%s in its server.%d/zoo.cfg is "
 				"the original's: give the copy a directory of its own",
 				old, keys[k], value, c->servers[i].id);
 	}
-	return rc;
+	return 0;
 }
 
 static int settle_paths(const struct cluster *c, const char *old, bool copy, struct pk_err *err)
@@ -258,12 +234,10 @@ static uint16_t port_now(const struct port_change *p, uint16_t port)
 static bool edit_ports(void *owner, const char *key, const char *old, struct pk_buf *value)
 {
 	const struct port_change *p = owner;
-	static const char *const keys[] = { "clientPort", "admin.serverPort",
-					    "metricsProvider.httpPort" };
 	bool ours = strncmp(key, "server.", 7) == 0;
 
-	for (size_t i = 0; i < PK_COUNT(keys); i++)
-		ours = ours || strcmp(key, keys[i]) == 0;
+	for (size_t k = 0; k < CLUSTER_PORTS; k++)
+		ours |= port_keys[k] != NULL && strcmp(key, port_keys[k]) == 0;
 	for (const char *at = old; ours && *at != '\0';) {
 		size_t len = strcspn(at, ":;|");
 		pk_text_auto_t *part = pk_strndup(at, len);
@@ -349,7 +323,7 @@ int cluster_settle(struct cluster *c, struct pk_buf *told, struct pk_err *err)
 	pk_text_auto_t *old = old_home(c);
 	pk_text_auto_t *root = root_of_data(c, 0);
 	bool named = root != NULL && file_id_same(file_id_of(root), file_id_of(c->dir));
-	bool copy = old != NULL && exists_in(old, "cluster.json");
+	bool copy = old != NULL && cluster_has_entry(old, "cluster.json");
 	int rc = old != NULL ? settle_paths(c, old, copy, err) : 0;
 
 	if (rc == 0)

@@ -17,6 +17,7 @@
 #include "cli/doc.h"
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/daemon_kinds_io.h"
+#include "cli/local/strs.h"
 #include "cli/local/up_network_io.h"
 #include "cli/local/zoo_cfg.h"
 #include "seed/machine_flags.h"
@@ -32,13 +33,12 @@ extern char **environ;
 
 int cluster_dir(const char *dir, char **out, struct pk_err *err)
 {
-	const char *env = getenv("PADDOCK_DIR");
 	const char *data = getenv("XDG_DATA_HOME");
 	const char *home = getenv("HOME");
 	char *path;
 
-	if (dir == NULL && env != NULL && *env != '\0')
-		dir = env;
+	if (dir == NULL)
+		dir = cli_variable("PADDOCK_DIR");
 	if (dir != NULL)
 		path = pk_strdup(dir);
 	else if (data != NULL && *data == '/')
@@ -96,9 +96,7 @@ const char *cluster_kind_name(const struct cluster_server *s)
 static int read_server(struct cluster_server *s, const struct daemon_kind *kind, const json_t *from,
 		       struct pk_err *err)
 {
-	json_int_t id = json_integer_value(json_object_get(from, "id"));
-	json_int_t pid = json_integer_value(json_object_get(from, "pid"));
-	const char *boot = json_string_value(json_object_get(from, "boot_id"));
+	json_int_t id = value_int(from, "id"), pid = value_int(from, "pid");
 
 	if (id < 1 || id > 255)
 		return pk_err_set(err, PK_ECORRUPT, "server id %lld", (long long)id);
@@ -115,9 +113,8 @@ static int read_server(struct cluster_server *s, const struct daemon_kind *kind,
 	}
 	if (pid > 1 && pid <= INT32_MAX) {
 		s->proc.pid = (int)pid;
-		s->proc.start_ticks = (uint64_t)json_integer_value(
-			json_object_get(from, "start_ticks"));
-		snprintf(s->proc.boot, sizeof(s->proc.boot), "%s", boot != NULL ? boot : "");
+		s->proc.start_ticks = (uint64_t)value_int(from, "start_ticks");
+		snprintf(s->proc.boot, sizeof(s->proc.boot), "%s", value_str(from, "boot_id"));
 	}
 	return 0;
 }
@@ -143,14 +140,12 @@ static int read_daemons(struct cluster *c, const json_t *root, struct pk_err *er
 
 static void read_home(struct cluster *c, const json_t *home)
 {
-	const char *path = json_string_value(json_object_get(home, "path"));
+	const char *path = value_text(home, "path");
 
 	free(c->home_path);
 	c->home_path = path != NULL ? pk_strdup(path) : NULL;
-	c->home = (struct file_id){
-		.device = (uint64_t)json_integer_value(json_object_get(home, "device")),
-		.inode = (uint64_t)json_integer_value(json_object_get(home, "inode")),
-	};
+	c->home = (struct file_id){ .device = (uint64_t)value_int(home, "device"),
+				    .inode = (uint64_t)value_int(home, "inode") };
 }
 
 int cluster_load(struct cluster *c, char *dir, struct pk_err *err)
@@ -169,7 +164,7 @@ int cluster_load(struct cluster *c, char *dir, struct pk_err *err)
 	const json_t *list = json_object_get(root, "servers");
 	if (root == NULL)
 		rc = pk_err_set(err, PK_ECORRUPT, "%s: %s", path, why.text);
-	else if (json_integer_value(json_object_get(root, "format")) != FORMAT)
+	else if (value_int(root, "format") != FORMAT)
 		rc = pk_err_set(err, PK_ECORRUPT, "%s: written by another version of paddock",
 				path);
 	else if (json_array_size(list) < 1 || json_array_size(list) > CLUSTER_SERVERS_MAX)
@@ -193,13 +188,16 @@ out:
 	return rc;
 }
 
+bool cluster_has_entry(const char *dir, const char *name)
+{
+	pk_text_auto_t *path = pk_asprintf("%s/%s", dir, name);
+
+	return access(path, F_OK) == 0;
+}
+
 bool cluster_exists(const struct cluster *c)
 {
-	char *path = pk_asprintf("%s/cluster.json", c->dir);
-	bool there = access(path, F_OK) == 0;
-
-	free(path);
-	return there;
+	return cluster_has_entry(c->dir, "cluster.json");
 }
 
 static json_t *write_server(const struct cluster_server *s)
@@ -339,13 +337,13 @@ static const char **server_env(void)
 	return env;
 }
 
-int cluster_spawn(struct cluster *c, size_t i, const struct pk_strs *words, struct net_loop *l,
+int cluster_spawn(struct cluster *c, size_t i, struct pk_strs *words, struct net_loop *l,
 		  struct pk_err *err)
 {
 	struct cluster_server *s = &c->servers[i];
 	char *log = cluster_server_path(c, i, "log");
-	const char **env = server_env(), **argv = pk_alloc((words->count + 1) * sizeof(*argv));
-	struct net_proc_opts opts = { .argv = argv,
+	const char **env = server_env();
+	struct net_proc_opts opts = { .argv = strs_argv(words),
 				      .env = env,
 				      .cwd = c->dir,
 				      .stdout_file = log,
@@ -354,7 +352,6 @@ int cluster_spawn(struct cluster *c, size_t i, const struct pk_strs *words, stru
 	struct pk_err gone = PK_ERR_INIT;
 	int rc = 0;
 
-	memcpy(argv, words->items, words->count * sizeof(*argv));
 	net_proc_free(s->child);
 	s->ended = false;
 	s->child = net_proc_spawn(l, &opts, on_exit_child, s, err);
@@ -362,7 +359,6 @@ int cluster_spawn(struct cluster *c, size_t i, const struct pk_strs *words, stru
 		rc = err->code;
 	else if (proc_id_of(net_proc_pid(s->child), &s->proc, &gone) != 0)
 		s->proc = (struct proc_id){ 0 }; /* ended already: on_exit says how */
-	free(argv);
 	free(env);
 	free(log);
 	return rc;
@@ -380,11 +376,9 @@ static void add_machine_flags(const char *cfg, struct pk_strs *words)
 		  "the server reports a file that cannot be read");
 	json_object_foreach (flags, name, value) {
 		char *own = zoo_cfg_get(pk_buf_bytes(&text), name);
-		char *flag = pk_asprintf("--set=%s=%s", name, json_string_value(value));
 
 		if (own == NULL)
-			pk_strs_add(words, pk_bytes_str(flag));
-		free(flag);
+			strs_printf(words, "--set=%s=%s", name, json_string_value(value));
 		free(own);
 	}
 	pk_buf_release(&text);

@@ -79,7 +79,8 @@ PK_CHECKED int cluster_dir(const char *dir, char **out, struct pk_err *err);
 /* Reads cluster.json as it stands; PK_ENOENT when there is none. c->dir is taken. To work with a
  * cluster, use cluster_open (cli/local/cluster_home_io.h), which knows whose the processes are. */
 PK_CHECKED int cluster_load(struct cluster *c, char *dir, struct pk_err *err);
-bool cluster_exists(const struct cluster *c); /* is there a cluster.json in c->dir? */
+bool cluster_exists(const struct cluster *c);              /* is there a cluster.json in c->dir? */
+bool cluster_has_entry(const char *dir, const char *name); /* does DIR/NAME exist? */
 /* Note that all is in order in c->dir, which zoo.cfg calls `path`. */
 void cluster_set_home(struct cluster *c, const char *path);
 /* "DIR/server.N/name" of server i. Returns owned. */
@@ -90,11 +91,13 @@ PK_CHECKED int cluster_save(const struct cluster *c, struct pk_err *err);
 /* Makes the folder if need be. PK_EAGAIN: another command is at it. */
 PK_CHECKED int cluster_lock(struct cluster *c, struct pk_err *err);
 void cluster_release(struct cluster *c);
+/* A local cluster of this type is released when its scope ends. It begins as CLUSTER_INIT. */
+#define cluster_auto_t __attribute__((cleanup(cluster_release))) struct cluster
 
 #define CLUSTER_STORE_PROGRAM "paddock-store"
 /* Starts the command line as server or daemon i, detached and with its log. */
-PK_CHECKED int cluster_spawn(struct cluster *c, size_t i, const struct pk_strs *words,
-			     struct net_loop *l, struct pk_err *err);
+PK_CHECKED int cluster_spawn(struct cluster *c, size_t i, struct pk_strs *words, struct net_loop *l,
+			     struct pk_err *err);
 PK_CHECKED int cluster_start(struct cluster *c, size_t i, const char *store, struct net_loop *l,
 			     struct pk_err *err);
 size_t cluster_running(const struct cluster *c);

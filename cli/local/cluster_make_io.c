@@ -73,16 +73,12 @@ int cluster_make_data(const struct cluster *c, size_t i, struct pk_err *err)
 {
 	pk_text_auto_t *data = cluster_server_path(c, i, "data");
 	pk_text_auto_t *myid = cluster_server_path(c, i, "data/myid");
-	char number[16];
-	int rc = 0;
+	pk_text_auto_t *number = pk_asprintf("%d\n", c->servers[i].id);
 
-	if (access(data, F_OK) != 0) {
-		snprintf(number, sizeof(number), "%d\n", c->servers[i].id);
-		rc = pk_dir_make(data, FILE_DIR_MODE, err);
-		if (rc == 0)
-			rc = file_write(myid, pk_bytes_str(number), err);
-	}
-	return rc;
+	if (access(data, F_OK) == 0)
+		return 0;
+	int rc = pk_dir_make(data, FILE_DIR_MODE, err);
+	return rc == 0 ? file_write(myid, pk_bytes_str(number), err) : rc;
 }
 
 static int write_config(const struct cluster *c, size_t i, const struct pk_strs *lines,
@@ -119,9 +115,7 @@ static int write_config(const struct cluster *c, size_t i, const struct pk_strs 
 		pk_buf_printf(&text, "paddock.securityDir=security/server.%d\n", s->id);
 	for (size_t n = 0; n < lines->count; n++)
 		pk_buf_printf(&text, "%s\n", lines->items[n]);
-	if (rc == 0)
-		rc = file_write(cfg, pk_buf_bytes(&text), err);
-	return rc;
+	return rc == 0 ? file_write(cfg, pk_buf_bytes(&text), err) : rc;
 }
 
 int cluster_make(struct cluster *c, size_t count, int base_port, const struct pk_strs *lines,

@@ -9,24 +9,11 @@
 
 #define MEET_MS 1000
 
-/* Returns the text after "key=" at the start of a line; "" when there is none. */
-static struct pk_bytes value_of(struct pk_buf *text, const char *key)
-{
-	const char *at = pk_buf_str(text);
-	size_t len = strlen(key);
-
-	while (at != NULL && strncmp(at, key, len) != 0) {
-		at = strchr(at, '\n');
-		at = at != NULL ? at + 1 : NULL;
-	}
-	return at != NULL ? pk_bytes(at + len, strcspn(at + len, "\r\n")) : pk_bytes_str("");
-}
-
 static bool has_our_data(const struct cluster *c, size_t i, struct pk_buf *conf,
 			 struct pk_buf *envi)
 {
-	struct pk_bytes data = value_of(conf, "dataDir=");
-	struct pk_bytes from = value_of(envi, "user.dir=");
+	struct pk_bytes data = health_value(pk_buf_str(conf), "dataDir=");
+	struct pk_bytes from = health_value(pk_buf_str(envi), "user.dir=");
 	bool whole = data.len > 0 && data.data[0] == '/';
 	pk_text_auto_t *there = pk_asprintf("%.*s/%.*s", whole ? 0 : (int)from.len, from.data,
 					    (int)data.len, data.data);

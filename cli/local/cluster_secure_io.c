@@ -46,11 +46,6 @@ bool cluster_is_secure(const struct cluster *c)
 	return has(c, "admin/cluster.json");
 }
 
-static char *name_of(const struct cluster_server *s)
-{
-	return pk_asprintf("%s.%d", cluster_kind_name(s), s->id);
-}
-
 char *cluster_secure_dir(const struct cluster *c, size_t i)
 {
 	return pk_asprintf("security/%s.%d", cluster_kind_name(&c->servers[i]), c->servers[i].id);
@@ -81,11 +76,10 @@ static int issue(const struct cluster *c, enum trust_kind kind, struct pk_buf *a
 static struct keyring *load_keyring(const struct cluster *c, struct pk_err *err)
 {
 	pk_buf_auto_t key = PK_BUF_INIT;
-	struct keyring *keyring = NULL;
 
-	if (cluster_secure_read(c, "cluster.key", &key, err) == 0)
-		keyring = keyring_new((const char *const[]){ pk_buf_str(&key) }, 1, err);
-	return keyring;
+	if (cluster_secure_read(c, "cluster.key", &key, err) != 0)
+		return NULL;
+	return keyring_new((const char *const[]){ pk_buf_str(&key) }, 1, err);
 }
 
 /* Writes the directory's cluster.json, which comes last, and all its other files if that is missing. */
@@ -121,16 +115,14 @@ int cluster_secure_found(const struct cluster *c, struct pk_err *err)
 	struct trust_cluster settings = { .store_tls_port = TRUST_STORE_PORT };
 	pk_buf_auto_t authority = PK_BUF_INIT, key = PK_BUF_INIT;
 	pk_text_auto_t *dir = path_of(c, "");
-	int rc = 0;
 
 	trust_node_id_make(settings.cluster_id);
 	if (pk_dir_make(dir, 0700, err) != 0 || trust_authority_make(&authority, err) != 0 ||
 	    trust_random(TRUST_KEY_GROUPS, &key, err) != 0 ||
 	    cluster_secure_write(c, "authority.pem", &authority, err) != 0 ||
-	    cluster_secure_write(c, "cluster.key", &key, err) != 0 ||
-	    write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err) != 0)
-		rc = err->code;
-	return rc;
+	    cluster_secure_write(c, "cluster.key", &key, err) != 0)
+		return err->code;
+	return write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err);
 }
 
 static void list_gateways(const struct cluster *c, struct trust_cluster *settings)
@@ -160,7 +152,8 @@ int cluster_secure_update(const struct cluster *c, size_t wanted, struct pk_err 
 	if (rc == 0)
 		rc = write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err);
 	for (size_t i = 0; rc == 0 && i < cluster_total(c); i++) {
-		pk_text_auto_t *name = name_of(&c->servers[i]);
+		pk_text_auto_t *name = pk_asprintf("%s.%d", cluster_kind_name(&c->servers[i]),
+						   c->servers[i].id);
 
 		if (i < c->count || i == wanted || has(c, name))
 			rc = write_dir(c, name, kind_of(&c->servers[i]), &settings, err);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cmd.h"
+#include "cli/local/strs.h"
 #include "cli/local/up_network_io.h"
 #include "framework/vip.h"
 
@@ -96,9 +97,7 @@ void daemons_share_machine(struct cluster *c)
 
 static void flag(struct pk_strs *out, const char *name, const char *value)
 {
-	pk_text_auto_t *text = pk_asprintf("--%s=%s", name, value);
-
-	pk_strs_add(out, pk_bytes_str(text));
+	strs_printf(out, "--%s=%s", name, value);
 }
 
 static void flag_take(struct pk_strs *out, const char *name, char *value)
@@ -139,9 +138,9 @@ static void agent_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	mesos_flags(c, i, out);
 	flag_take(out, "master", daemon_zk_url(c, "mesos"));
 	flag(out, "containerizers", "auto");
-	flag_take(out, "paddock.resolvConf", pk_asprintf("%s/" UP_NETWORK_RESOLVER, c->dir));
+	strs_printf(out, "--paddock.resolvConf=%s/" UP_NETWORK_RESOLVER, c->dir);
 	flag(out, "resources", c->servers[i].resources);
-	flag_take(out, "attributes", pk_asprintf("name:agent.%d", c->servers[i].id));
+	strs_printf(out, "--attributes=name:agent.%d", c->servers[i].id);
 }
 
 /* In a secure cluster, the security directory names the gateways. */
@@ -149,9 +148,8 @@ static void gateway_flag(const struct cluster *c, struct pk_strs *out)
 {
 	for (size_t g = c->count; g < cluster_total(c) && !cluster_is_secure(c); g++) {
 		if (c->servers[g].kind == &daemon_kinds[DAEMON_GATEWAY])
-			flag_take(
-				out, "gateway",
-				pk_asprintf(LOOPBACK ":%u", c->servers[g].ports[DAEMON_HTTP_PORT]));
+			strs_printf(out, "--gateway=" LOOPBACK ":%u",
+				    c->servers[g].ports[DAEMON_HTTP_PORT]);
 	}
 }
 
@@ -164,8 +162,8 @@ static void marathon_flags(const struct cluster *c, size_t i, struct pk_strs *ou
 	flag_take(out, "zk", daemon_zk_url(c, "marathon"));
 	flag(out, "http_address", LOOPBACK);
 	local_flags(out);
-	flag_take(out, "local_port_min", pk_asprintf("%d", ports.first));
-	flag_take(out, "local_port_max", pk_asprintf("%d", ports.first + ports.count - 1));
+	strs_printf(out, "--local_port_min=%d", ports.first);
+	strs_printf(out, "--local_port_max=%d", ports.first + ports.count - 1);
 	gateway_flag(c, out);
 }
 
@@ -187,9 +185,8 @@ static void lb_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
 	for (size_t m = c->count; m < cluster_total(c); m++) {
 		if (c->servers[m].kind == &daemon_kinds[DAEMON_MARATHON])
-			flag_take(out, "marathon",
-				  pk_asprintf("http://" LOOPBACK ":%u",
-					      c->servers[m].ports[DAEMON_HTTP_PORT]));
+			strs_printf(out, "--marathon=http://" LOOPBACK ":%u",
+				    c->servers[m].ports[DAEMON_HTTP_PORT]);
 	}
 	flag_take(out, "work-dir", daemon_work_dir(c, i));
 	flag(out, "group", "*");
@@ -208,8 +205,7 @@ static void scope_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 
 static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
-	flag_take(out, "app",
-		  pk_asprintf("%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE)));
+	strs_printf(out, "--app=%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE));
 	flag_take(out, "plugins_dir", cluster_server_path(c, i, "plugins"));
 	if (cli_variable("MESOS_DOCKER_SOCKET") != NULL) /* the Engine that the agent uses */
 		flag(out, "docker_socket", cli_variable("MESOS_DOCKER_SOCKET"));
@@ -259,8 +255,8 @@ static void network_flags(const struct cluster *c, size_t i, struct pk_strs *out
 {
 	pk_ignore(i, "there is only one");
 	flag_take(out, "zk", daemon_zk_url(c, "mesos"));
-	flag_take(out, "marathon",
-		  pk_asprintf("%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_MARATHON)));
+	strs_printf(out, "--marathon=%s://" LOOPBACK ":%u", scheme(c),
+		    daemons_port(c, DAEMON_MARATHON));
 	flag(out, "node", "local");
 	flag(out, "node_ip", LOOPBACK);
 	flag(out, "flags_dir", "");
@@ -278,9 +274,9 @@ static void network_announce(const struct cluster *c, size_t i)
 		       address);
 }
 
-static void master_announce(const struct cluster *c, size_t i)
+static void url_announce(const struct cluster *c, size_t i)
 {
-	printf("master      %s://" LOOPBACK ":%u\n", scheme(c),
+	printf("%-12s%s://" LOOPBACK ":%u\n", c->servers[i].kind->label, scheme(c),
 	       c->servers[i].ports[DAEMON_HTTP_PORT]);
 }
 
@@ -294,12 +290,6 @@ static void agent_announce(const struct cluster *c, size_t i)
 		text.len = pk_text_line(pk_buf_bytes(&text)).len;
 		printf("containers  %s\n", pk_buf_str(&text));
 	}
-}
-
-static void marathon_announce(const struct cluster *c, size_t i)
-{
-	printf("services    %s://" LOOPBACK ":%u\n", scheme(c),
-	       c->servers[i].ports[DAEMON_HTTP_PORT]);
 }
 
 static void dns_announce(const struct cluster *c, size_t i)
@@ -326,12 +316,6 @@ static void scope_announce(const struct cluster *c, size_t i)
 				      : "");
 }
 
-static void gateway_announce(const struct cluster *c, size_t i)
-{
-	printf("gateway     %s://" LOOPBACK ":%u\n", scheme(c),
-	       c->servers[i].ports[DAEMON_HTTP_PORT]);
-}
-
 static void logs_announce(const struct cluster *c, size_t i)
 {
 	printf("logs        are forwarded; the counts are at %s://" LOOPBACK ":%u/metrics\n",
@@ -351,7 +335,8 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.active = "leading",
 		.inactive = "standby",
 		.elected = true,
-		.announce = master_announce,
+		.announce = url_announce,
+		.label = "master",
 	},
 	[DAEMON_AGENT] = {
 		.daemon = &pk_daemons[DAEMON_AGENT],
@@ -374,7 +359,8 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.proof = "frameworkId",
 		.active = "serving",
 		.inactive = "starting",
-		.announce = marathon_announce,
+		.announce = url_announce,
+		.label = "services",
 	},
 	[DAEMON_DNS] = {
 		.daemon = &pk_daemons[DAEMON_DNS],
@@ -423,7 +409,8 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.probe = "/health",
 		.active = "serving",
 		.inactive = "starting",
-		.announce = gateway_announce,
+		.announce = url_announce,
+		.label = "gateway",
 	},
 	[DAEMON_LOGS] = {
 		.daemon = &pk_daemons[DAEMON_LOGS],

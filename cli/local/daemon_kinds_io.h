@@ -46,6 +46,7 @@ struct daemon_kind {
 	bool elected;                  /* one active daemon is enough */
 	/* Prints a line of what up says at its end. Optional. */
 	void (*announce)(const struct cluster *c, size_t i);
+	const char *label; /* begins that line, if it tells only the daemon's URL */
 };
 
 extern const struct daemon_kind daemon_kinds[DAEMON_KINDS];

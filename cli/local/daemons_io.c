@@ -123,13 +123,8 @@ static void flags_set(struct pk_strs *flags, char *flag)
 
 /* Adds a line "--name=value". It may also be written without the dashes, with a blank for the sign,
  * and with quotes. */
-static void flags_add_line(struct pk_strs *flags, const char *text)
+static void flags_add_line(struct pk_strs *flags, const char *line)
 {
-	struct pk_bytes trimmed = pk_text_trim(pk_bytes_str(text));
-
-	if (trimmed.len == 0 || trimmed.data[0] == '#')
-		return;
-	pk_text_auto_t *line = pk_strndup((const char *)trimmed.data, trimmed.len);
 	const char *name = line + strspn(line, "-");
 	int name_len = (int)strcspn(name, "= \t");
 	const char *rest = name + name_len;
@@ -143,16 +138,15 @@ static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flag
 			 struct pk_err *err)
 {
 	pk_text_auto_t *path = cluster_server_path(c, i, "flags");
-	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
+	pk_buf_auto_t raw = PK_BUF_INIT, text = PK_BUF_INIT;
 	int rc = pk_file_read(path, FLAGS_BYTES_MAX, &raw, err);
 
 	if (rc == 0 && pk_text_decode(pk_buf_bytes(&raw), &text, err) != 0)
 		rc = pk_err_wrap(err, "%s", path);
-	pk_buf_add_u8(&text, '\0');
-	for (char *rest = (char *)text.data; rc == 0 && rest != NULL;)
-		flags_add_line(flags, strsep(&rest, "\r\n"));
-	pk_buf_release(&raw);
-	pk_buf_release(&text);
+	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\r\n");
+	for (size_t k = 0; rc == 0 && k < lines.count; k++)
+		if (lines.items[k][0] != '#')
+			flags_add_line(flags, lines.items[k]);
 	return rc == PK_ENOENT ? 0 : rc;
 }
 
@@ -203,9 +197,7 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 		flags_set(&words, pk_asprintf("--%s=%u", s->kind->ports[k].flag, s->ports[k]));
 	if (extra != NULL)
 		flags_set(&words, pk_strdup(extra));
-	if (rc == 0)
-		rc = cluster_spawn(c, i, &words, r->loop, &r->err);
-	return rc;
+	return rc == 0 ? cluster_spawn(c, i, &words, r->loop, &r->err) : rc;
 }
 
 /* Starts daemon i. `extra` is one more flag, or NULL. */
@@ -220,15 +212,12 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 		rc = pk_dir_make(folder, FILE_DIR_MODE, &r->err);
 	if (rc == 0 && s->kind == &daemon_kinds[DAEMON_AGENT] && daemons_share_folders(c))
 		open_way_to_sandboxes(c, i, folder);
-	if (rc == 0)
-		rc = ports_settle(c, s, &r->err);
-	if (rc == 0)
-		rc = cluster_secure_update(c, i, &r->err);
-	if (rc == 0)
-		rc = spawn(c, i, program, extra, r);
-	if (rc == 0)
-		rc = cluster_save(c, &r->err); /* at once, so that no process runs unrecorded */
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s.%d", s->kind->daemon->service, s->id);
+	/* The cluster is saved at once, so that no process runs unrecorded. */
+	if (rc != 0 || ports_settle(c, s, &r->err) != 0 ||
+	    cluster_secure_update(c, i, &r->err) != 0 || spawn(c, i, program, extra, r) != 0 ||
+	    cluster_save(c, &r->err) != 0)
+		return pk_err_wrap(&r->err, "%s.%d", s->kind->daemon->service, s->id);
+	return 0;
 }
 
 void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r)

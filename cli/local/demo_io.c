@@ -44,7 +44,7 @@ struct demo {
 	int64_t answered_us, gap_us;
 	int32_t refusal;
 	/* the answer of a question */
-	bool done;
+	bool done; /* also when the writer has stopped */
 	int32_t err, children;
 	int64_t owner;
 };
@@ -97,7 +97,7 @@ static void on_written(void *owner, const struct zkc_result *r)
 	if (d->writing && o != REFUSED && d->asked < WRITES_MAX)
 		write_next(d);
 	else
-		d->writing = false;
+		d->done = true;
 }
 
 static void write_next(struct demo *d)
@@ -123,15 +123,20 @@ static void on_answer(void *owner, const struct zkc_result *r)
 	d->owner = r->stat != NULL ? r->stat->ephemeral_owner : 0;
 }
 
-static int wait_for(struct demo *d, struct pk_err *err)
+static void run_until_done(struct demo *d, int64_t most_ms)
 {
 	struct net_timer *t = net_timer_new(d->loop, on_late, d);
 
 	d->late = false;
-	net_timer_start(t, ANSWER_MS, 0);
+	net_timer_start(t, most_ms, 0);
 	while (!d->done && !d->late && !d->interrupted)
 		net_loop_turn(d->loop, true);
 	net_timer_free(t);
+}
+
+static int wait_for(struct demo *d, struct pk_err *err)
+{
+	run_until_done(d, ANSWER_MS);
 	if (d->interrupted)
 		return pk_err_set(err, PK_ECLOSED, "interrupted");
 	if (!d->done)
@@ -206,24 +211,14 @@ static int begin(struct demo *d, struct pk_err *err)
 	return rc;
 }
 
-static void write_for(struct demo *d, int64_t ms)
-{
-	struct net_timer *t = net_timer_new(d->loop, on_late, d);
-
-	d->late = false;
-	net_timer_start(t, ms, 0);
-	while (d->writing && !d->late && !d->interrupted)
-		net_loop_turn(d->loop, true);
-	net_timer_free(t);
-}
-
 static int kill_leader(struct demo *d, size_t *killed, struct pk_err *err)
 {
 	struct health h = { 0 };
 
 	d->writing = true;
+	d->done = false;
 	write_next(d);
-	write_for(d, WARM_UP_MS);
+	run_until_done(d, WARM_UP_MS);
 	uint64_t before = d->counts[DONE];
 	int64_t normal_us = d->gap_us;
 	cluster_health_targets(&d->cluster, &h);
@@ -240,23 +235,15 @@ static int kill_leader(struct demo *d, size_t *killed, struct pk_err *err)
 	if (!proc_signal(&s->proc, SIGKILL))
 		return pk_err_set(err, PK_ESTATE, "the leader was gone already");
 	d->gap_us = 0;
-	write_for(d, d->c->set.seconds * 1000);
+	run_until_done(d, d->c->set.seconds * 1000);
 	if (d->interrupted)
 		return pk_err_set(err, PK_ECLOSED, "interrupted");
 	d->writing = false; /* after the write that is under way */
-	bool open = d->outcomes[d->asked - 1] == ASKED;
-	struct net_timer *t = net_timer_new(d->loop, on_late, d);
-	d->late = false;
-	net_timer_start(t, ANSWER_MS, 0);
-	while (open && !d->late && !d->interrupted) {
-		net_loop_turn(d->loop, true);
-		open = d->outcomes[d->asked - 1] == ASKED;
-	}
-	net_timer_free(t);
+	run_until_done(d, ANSWER_MS);
 	if (d->refusal != ZK_OK)
 		return pk_err_set(err, PK_EIO, "a write was refused: %s",
 				  zk_error_text(d->refusal));
-	if (open || d->counts[DONE] <= before)
+	if (!d->done || d->counts[DONE] <= before)
 		return pk_err_set(err, PK_ETIMEDOUT,
 				  "no write succeeded after the leader was killed");
 	demo_say(d->c,
@@ -273,10 +260,9 @@ static int restart(struct demo *d, size_t i, struct pk_err *err)
 	struct cluster_server *s = &d->cluster.servers[i];
 	int64_t begin_us = net_now_fresh_us();
 
-	s->ended = false;
 	int rc = cluster_start(&d->cluster, i, d->store, d->loop, err);
 	if (rc == 0)
-		rc = local_wait(&d->cluster, d->loop, UP_TIMEOUT_MS, false, err);
+		rc = local_wait(&d->cluster, d->loop, UP_TIMEOUT_MS, err);
 	if (rc == 0)
 		demo_say(d->c, "server %d is back and in step after %.1f s", s->id,
 			 (double)(net_now_fresh_us() - begin_us) / 1e6);
@@ -394,8 +380,7 @@ int cmd_demo(const struct cli *c)
 	d.loop = net_loop_new(&err);
 	int rc = d.loop != NULL ? temp_dir(c, &d.cluster.dir, &err) : err.code;
 	if (rc != 0) {
-		if (d.loop != NULL)
-			net_loop_free(d.loop);
+		net_loop_free(d.loop);
 		return cli_fail(c, CLI_FAILED, "%s", err.text);
 	}
 	for (size_t i = 0; i < PK_COUNT(signals); i++)

@@ -96,26 +96,22 @@ static double seconds_since(int64_t begin_us)
 static int kill_agent(struct cluster *c, struct remote *r)
 {
 	int64_t begin_us = net_now_fresh_us();
-	int rc = kill_active(c, r, DAEMON_AGENT, "the task's agent");
 
-	if (rc == 0)
-		rc = start_missing(c, r);
-	if (rc == 0)
-		demo_say(r->cli, "started again, it is back in the cluster after %.1f s",
-			 seconds_since(begin_us));
-	return rc;
+	if (kill_active(c, r, DAEMON_AGENT, "the task's agent") != 0 || start_missing(c, r) != 0)
+		return r->err.code;
+	demo_say(r->cli, "started again, it is back in the cluster after %.1f s",
+		 seconds_since(begin_us));
+	return 0;
 }
 
 static int kill_master(struct cluster *c, struct remote *r)
 {
 	int64_t begin_us = net_now_fresh_us();
 	json_auto_t *task = NULL;
-	int rc = kill_active(c, r, DAEMON_MASTER, "the leading master");
 
-	if (rc == 0)
-		rc = find_running(r, &task);
-	if (rc != 0)
-		return rc;
+	if (kill_active(c, r, DAEMON_MASTER, "the leading master") != 0 ||
+	    find_running(r, &task) != 0)
+		return r->err.code;
 	demo_say(r->cli, "the other master leads and knows the task after %.1f s",
 		 seconds_since(begin_us));
 	return start_missing(c, r);
@@ -123,21 +119,14 @@ static int kill_master(struct cluster *c, struct remote *r)
 
 int demo_task_play(struct cluster *c, struct remote *r)
 {
-	int rc = daemons_add(c, DAEMON_MASTER, 2, &r->err);
-
 	r->timeout_ms = WAIT_MS;
-	if (rc == 0)
-		rc = daemons_add(c, DAEMON_AGENT, 1, &r->err);
-	if (rc == 0)
-		rc = start_missing(c, r);
-	if (rc == 0)
-		rc = start_task(r);
-	if (rc != 0)
-		return rc;
+	if (daemons_add(c, DAEMON_MASTER, 2, &r->err) != 0 ||
+	    daemons_add(c, DAEMON_AGENT, 1, &r->err) != 0 || start_missing(c, r) != 0 ||
+	    start_task(r) != 0)
+		return r->err.code;
 	demo_say(r->cli,
 		 "2 masters and an agent run on them, and a task that counts ten times a second");
-	rc = kill_agent(c, r);
-	return rc == 0 ? kill_master(c, r) : rc;
+	return kill_agent(c, r) == 0 ? kill_master(c, r) : r->err.code;
 }
 
 /* Lines of "PID N". */

@@ -60,31 +60,31 @@ static int stop_cluster(const struct cli *cli, struct cluster *c, struct pk_err 
 	if (running == 0)
 		printf("none of its %zu servers was running\n", c->count);
 	else
-		printf("%zu server%s stopped in %.1f s\n", running, running == 1 ? "" : "s",
+		printf("%zu server%s stopped in %.1f s\n", running, plural(running),
 		       (double)(net_now_fresh_us() - begin_us) / 1e6);
 	if (killed > 0)
 		printf("%zu did not stop within %d s and had to be killed\n", killed,
 		       LOCAL_KILL_AFTER_MS / 1000);
-	if (rc == 0 && cli->set.wipe) {
-		rc = check_unused(c, err);
-		if (rc == 0) {
-			up_network_remove(c);
-			rc = cluster_wipe(c, err);
-		}
-		if (rc == 0)
-			printf("deleted %s\n", c->dir);
-	} else if (rc == 0) {
+	if (rc != 0)
+		return rc;
+	if (!cli->set.wipe) {
 		printf("its data stay in %s; paddock up goes on from there\n", c->dir);
+		return 0;
 	}
-	return rc;
+	if (check_unused(c, err) != 0)
+		return err->code;
+	up_network_remove(c);
+	if (cluster_wipe(c, err) != 0)
+		return err->code;
+	printf("deleted %s\n", c->dir);
+	return 0;
 }
 
 int cmd_down(const struct cli *cli)
 {
-	struct cluster c = CLUSTER_INIT;
+	cluster_auto_t c = CLUSTER_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	bool found = false;
-	int status = CLI_OK;
 	int rc = cluster_dir(cli->set.dir, &c.dir, &err);
 
 	if (rc == 0 && cluster_exists(&c)) { /* else do not make a folder only to lock it */
@@ -92,15 +92,12 @@ int cmd_down(const struct cli *cli)
 		rc = local_open(cli, &c, &found, &err);
 	}
 	if (rc == 0 && !found)
-		status = cli_fail(cli, CLI_NO_CLUSTER, "there is no cluster in %s", c.dir);
-	if (rc == 0 && found && cli->set.wipe && !cli->set.yes)
+		return cli_fail(cli, CLI_NO_CLUSTER, "there is no cluster in %s", c.dir);
+	if (rc == 0 && cli->set.wipe && !cli->set.yes)
 		rc = terminal_confirm(&err, "This deletes the cluster's data for good.");
 	if (rc == 0 && c.daemon_count > 0)
 		rc = stop_daemons(cli, &c, &err);
-	if (rc == 0 && found)
+	if (rc == 0)
 		rc = stop_cluster(cli, &c, &err);
-	if (rc != 0)
-		status = cli_fail(cli, CLI_FAILED, "%s", err.text);
-	cluster_release(&c);
-	return status;
+	return rc == 0 ? CLI_OK : cli_fail(cli, CLI_FAILED, "%s", err.text);
 }

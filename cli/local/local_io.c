@@ -1,9 +1,12 @@
 #include "cli/local/local_io.h"
 
+#include <spawn.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/system/program_path.h"
 #include "cli/local/cluster_home_io.h"
 #include "cli/local/cluster_make_io.h"
 #include "cli/local/cluster_secure_io.h"
@@ -16,6 +19,19 @@
 #define LOG_TAIL         1500
 #define MAKE_TRIES       5
 #define COUNT_DEFAULT    3
+
+int local_run(const char *const *argv, struct pk_err *err)
+{
+	pk_text_auto_t *program = NULL;
+	int status = -1;
+	pid_t pid;
+
+	if (pk_program_find(argv[0], &program, err) != 0)
+		return PK_ENOENT;
+	if (posix_spawn(&pid, program, NULL, NULL, (char *const *)argv, environ) == 0)
+		waitpid(pid, &status, 0);
+	return status != 0;
+}
 
 /* ---- waiting until it serves ---- */
 
@@ -49,11 +65,10 @@ static void progress(bool tty, const struct health *h, size_t running, double se
 			h->count, h->serving, h->leader >= 0 ? ", one leads" : "", seconds);
 }
 
-int local_wait(struct cluster *c, struct net_loop *l, int64_t timeout_ms, bool quiet,
-	       struct pk_err *err)
+int local_wait(struct cluster *c, struct net_loop *l, int64_t timeout_ms, struct pk_err *err)
 {
 	struct health h = { 0 };
-	bool tty = !quiet && isatty(STDERR_FILENO) == 1;
+	bool tty = isatty(STDERR_FILENO) == 1;
 	int64_t begin_us = net_now_fresh_us();
 	int64_t end_us = begin_us + timeout_ms * 1000;
 	struct pk_buf servers = PK_BUF_INIT;
@@ -158,7 +173,7 @@ int local_up(struct cluster *c, struct net_loop *l, const char *store, int64_t t
 	}
 	if (rc == 0 && *started > 0 && cluster_is_secure(c))
 		await_election(c, l);
-	return rc == 0 ? local_wait(c, l, timeout_ms, false, err) : rc;
+	return rc == 0 ? local_wait(c, l, timeout_ms, err) : rc;
 }
 
 bool local_port_was_taken(const struct cluster *c)

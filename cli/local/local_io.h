@@ -15,6 +15,8 @@ PK_CHECKED int local_open(const struct cli *cli, struct cluster *c, bool *found,
 			  struct pk_err *err);
 /* How many servers a new cluster gets. */
 size_t local_count(const struct cli_settings *set);
+/* Runs a program with our standard streams, and waits. Returns 0, 1 if it has failed, or PK_ENOENT if it is missing. */
+PK_CHECKED int local_run(const char *const *argv, struct pk_err *err);
 /* Runs the loop for so long. */
 void local_pause(struct net_loop *l, int64_t ms);
 /* The same, but no longer than until *flag is set. */
@@ -29,7 +31,7 @@ PK_CHECKED int local_make(struct cluster *c, struct net_loop *l, const char *sto
 			  struct pk_err *err);
 /* Until all serve and a session can be had. PK_ETIMEDOUT; PK_EIO: a server that we started ended.
  */
-PK_CHECKED int local_wait(struct cluster *c, struct net_loop *l, int64_t timeout_ms, bool quiet,
+PK_CHECKED int local_wait(struct cluster *c, struct net_loop *l, int64_t timeout_ms,
 			  struct pk_err *err);
 void local_show_logs(const struct cluster *c, bool only_ended);
 /* Did a process that we started end because somebody else had its port? */

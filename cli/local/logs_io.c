@@ -107,22 +107,21 @@ static bool is_wanted(const struct cli *c, const struct cluster_server *s)
 static int tails_open(const struct cli *c, const struct cluster *cluster, struct tail *tails,
 		      size_t *count)
 {
+	int lines = c->set.lines >= 0 ? c->set.lines : LINES_DEFAULT;
+
 	for (size_t i = 0; i < cluster_total(cluster); i++) {
 		pk_text_auto_t *path = cluster_server_path(cluster, i, "log");
 		struct tail *t = &tails[*count];
 
-		if (is_wanted(c, &cluster->servers[i])) {
-			*t = (struct tail){ .server = &cluster->servers[i],
-					    .fd = open(path, O_RDONLY | O_CLOEXEC) };
-			if (t->fd < 0)
-				return cli_fail(c, CLI_FAILED, "%s: %s", path, strerror(errno));
-			pk_ignore(lseek(t->fd,
-					lines_from(t->fd, c->set.lines >= 0 ? c->set.lines
-									    : LINES_DEFAULT),
-					SEEK_SET),
-				  "then all of it is shown");
-			++*count;
-		}
+		if (!is_wanted(c, &cluster->servers[i]))
+			continue;
+		*t = (struct tail){ .server = &cluster->servers[i],
+				    .fd = open(path, O_RDONLY | O_CLOEXEC) };
+		if (t->fd < 0)
+			return cli_fail(c, CLI_FAILED, "%s: %s", path, strerror(errno));
+		pk_ignore(lseek(t->fd, lines_from(t->fd, lines), SEEK_SET),
+			  "then all of it is shown");
+		++*count;
 	}
 	return *count > 0
 		       ? CLI_OK

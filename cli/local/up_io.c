@@ -46,7 +46,7 @@ static int check_wishes(const struct cli *cli, const struct cluster *c, struct p
 			"--servers, give another --dir, or, if nobody needs its data, delete it "
 			"with "
 			"paddock down --wipe",
-			c->dir, c->count, c->count == 1 ? "" : "s");
+			c->dir, c->count, plural(c->count));
 	if (set->agents != 0 && agents != 0 && (size_t)set->agents != agents)
 		return pk_err_set(err, PK_EEXIST,
 				  "the cluster in %s divides this machine among %zu agent%s, "
@@ -69,23 +69,20 @@ static int check_wishes(const struct cli *cli, const struct cluster *c, struct p
 }
 
 /* Starts a cluster that already exists. */
-static int up_again(const struct cli *cli, struct cluster *c, struct net_loop *l, const char *store,
-		    int64_t timeout_ms, size_t *started, struct pk_err *err)
+static int up_again(struct remote *r, struct cluster *c, const char *store, int64_t timeout_ms,
+		    size_t *started)
 {
 	pk_buf_auto_t told = PK_BUF_INIT;
-	int rc = check_wishes(cli, c, err);
 
-	if (rc == 0) {
-		pk_ignore(cluster_meet(c, l), "the servers say it");
-		rc = cluster_settle(c, &told, err);
-	}
-	if (rc == 0)
-		fputs(pk_buf_str(&told), stderr);
-	if (rc == 0)
-		rc = cluster_save(c, err);
-	if (rc == 0)
-		rc = local_up(c, l, store, timeout_ms, started, err);
-	return rc;
+	if (check_wishes(r->cli, c, &r->err) != 0)
+		return r->err.code;
+	pk_ignore(cluster_meet(c, r->loop), "the servers say it");
+	if (cluster_settle(c, &told, &r->err) != 0)
+		return r->err.code;
+	fputs(pk_buf_str(&told), stderr);
+	if (cluster_save(c, &r->err) != 0)
+		return r->err.code;
+	return local_up(c, r->loop, store, timeout_ms, started, &r->err);
 }
 
 static int up_failed(const struct cli *cli, struct cluster *c, bool found, size_t started,
@@ -129,24 +126,19 @@ static int plan_daemons(const struct cli_settings *set, struct cluster *c, struc
 }
 
 /* Returns whether all are up. A folder that is only a store stays one unless it is told otherwise. */
-static bool up_daemons(const struct cli *cli, struct cluster *c, struct net_loop *l, bool found,
-		       int64_t timeout_ms, size_t *started)
+static bool up_daemons(struct remote *r, struct cluster *c, bool found, int64_t timeout_ms,
+		       size_t *started)
 {
+	const struct cli *cli = r->cli;
+
 	if (cli->set.store_only || (found && c->daemon_count == 0 && !daemons_asked_for(&cli->set)))
 		return false;
-	struct remote r = remote_on(cli, l);
-	int rc = plan_daemons(&cli->set, c, &r.err);
-
-	if (rc == 0)
-		rc = cluster_copy_finish(c, cli, &r.err);
-	if (rc == 0)
-		rc = daemons_up(c, &r, timeout_ms, started);
-	if (rc != 0) {
-		cli_note("%s: %s; the store stays up", cli->command, r.err.text);
-		local_show_logs(c, true);
-	}
-	remote_release(&r);
-	return rc == 0;
+	if (plan_daemons(&cli->set, c, &r->err) == 0 && cluster_copy_finish(c, cli, &r->err) == 0 &&
+	    daemons_up(c, r, timeout_ms, started) == 0)
+		return true;
+	cli_note("%s: %s; the store stays up", cli->command, r->err.text);
+	local_show_logs(c, true);
+	return false;
 }
 
 /* ---- the command ---- */
@@ -224,53 +216,47 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 	       with_daemons ? "paddock run 'echo hello'\n            " : "", pk_buf_str(&servers));
 }
 
+static int up(struct remote *r)
+{
+	const struct cli *cli = r->cli;
+	cluster_auto_t c = CLUSTER_INIT;
+	pk_buf_auto_t password = PK_BUF_INIT;
+	pk_text_auto_t *store = NULL;
+	int64_t begin_us = net_now_fresh_us();
+	int64_t timeout_ms = cli->set.timeout_ms > 30000 ? cli->set.timeout_ms : 30000;
+	size_t started = 0;
+	bool found = false;
+
+	if (pk_program_find(CLUSTER_STORE_PROGRAM, &store, &r->err) != 0 ||
+	    local_open(cli, &c, &found, &r->err) != 0 ||
+	    (!found && cli->set.secure && cluster_secure_found(&c, &r->err) != 0))
+		return up_failed(cli, &c, found, started, &r->err);
+	int rc = found ? up_again(r, &c, store, timeout_ms, &started)
+		       : local_make(&c, r->loop, store, &cli->set, timeout_ms, &started, &r->err);
+	if (rc != 0)
+		return up_failed(cli, &c, found, started, &r->err);
+	bool with_daemons = up_daemons(r, &c, found, timeout_ms, &started);
+
+	if (with_daemons && cluster_is_secure(&c) &&
+	    (rc = user_first_admin(cli, &c, r->loop, timeout_ms, &password, &r->err)) != 0)
+		pk_buf_clear(&password);
+	say_ready(cli, &c, with_daemons, started == 0,
+		  (double)(net_now_fresh_us() - begin_us) / 1e6, pk_buf_str(&password));
+	if (rc != 0)
+		return cli_fail(cli, CLI_FAILED, "the users cannot be set up: %s", r->err.text);
+	/* A script that asks only for what `up` always gave keeps its status. */
+	return !with_daemons && daemons_asked_for(&cli->set) ? CLI_FAILED : CLI_OK;
+}
+
 int cmd_up(const struct cli *cli)
 {
+	struct pk_err err = PK_ERR_INIT;
+
 	if (cli->set.store_only && daemons_asked_for(&cli->set))
 		return cli_fail(cli, CLI_USAGE,
 				"--store-only cannot be combined with --masters, --agents, --logs "
 				"or --network");
-
-	struct cluster c = CLUSTER_INIT;
-	struct pk_err err = PK_ERR_INIT;
-
 	if (up_logs_check(&cli->set.forward_logs, &err) != 0)
 		return cli_fail(cli, CLI_USAGE, "%s", err.text);
-	struct net_loop *l = net_loop_new(&err);
-	int64_t begin_us = net_now_fresh_us();
-	int64_t timeout_ms = cli->set.timeout_ms > 30000 ? cli->set.timeout_ms : 30000;
-	pk_text_auto_t *store = NULL;
-	size_t started = 0;
-	bool found = false;
-	int status = CLI_OK;
-	int rc = l != NULL ? pk_program_find(CLUSTER_STORE_PROGRAM, &store, &err) : err.code;
-
-	if (rc == 0)
-		rc = local_open(cli, &c, &found, &err);
-	if (rc == 0 && !found && cli->set.secure)
-		rc = cluster_secure_found(&c, &err);
-	if (rc == 0)
-		rc = found ? up_again(cli, &c, l, store, timeout_ms, &started, &err)
-			   : local_make(&c, l, store, &cli->set, timeout_ms, &started, &err);
-	if (rc == 0) {
-		bool with_daemons = up_daemons(cli, &c, l, found, timeout_ms, &started);
-		pk_buf_auto_t password = PK_BUF_INIT;
-
-		if (with_daemons && cluster_is_secure(&c) &&
-		    (rc = user_first_admin(cli, &c, l, timeout_ms, &password, &err)) != 0)
-			pk_buf_clear(&password);
-		say_ready(cli, &c, with_daemons, started == 0,
-			  (double)(net_now_fresh_us() - begin_us) / 1e6, pk_buf_str(&password));
-		/* A script that asks only for what `up` always gave keeps its status. */
-		status = !with_daemons && daemons_asked_for(&cli->set) ? CLI_FAILED : CLI_OK;
-		if (rc != 0)
-			status = cli_fail(cli, CLI_FAILED, "the users cannot be set up: %s",
-					  err.text);
-	} else {
-		status = up_failed(cli, &c, found, started, &err);
-	}
-	cluster_release(&c);
-	if (l != NULL)
-		net_loop_free(l);
-	return status;
+	return remote_run(cli, up);
 }

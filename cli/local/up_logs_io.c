@@ -1,14 +1,13 @@
 #include "cli/local/up_logs_io.h"
 
 #include <fnmatch.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/system/program_path.h"
 #include "cli/local/daemons_io.h"
+#include "cli/local/local_io.h"
+#include "cli/local/strs.h"
 
 #define FOLDER    "logs.1"
 #define FILE_URL  "file://"
@@ -44,27 +43,18 @@ static bool names_file(const char *value)
  * the cause itself. */
 static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 {
-	pk_strs_auto_t argv = pk_strs_split(
+	pk_strs_auto_t words = pk_strs_split(
 		"paddock-logs --check --agent_work_dir=/ --log_level=error", " ");
-	pk_buf_auto_t flag = PK_BUF_INIT;
-	pk_text_auto_t *program = NULL;
-	int status = -1;
-	pid_t pid;
 
 	for (size_t i = 0; i < settings->count; i++) {
 		struct setting s = setting_of(settings->items[i]);
 
-		pk_buf_clear(&flag);
-		pk_buf_printf(&flag, "--%s=%s", s.name, s.value);
-		pk_strs_add(&argv, pk_buf_bytes(&flag));
+		strs_printf(&words, "--%s=%s", s.name, s.value);
 	}
-	argv.items = pk_realloc(argv.items, (argv.count + 1) * sizeof(*argv.items));
-	argv.items[argv.count] = NULL;
-	int rc = pk_program_find(argv.items[0], &program, err);
-	if (rc == 0 && (posix_spawn(&pid, program, NULL, NULL, argv.items, environ) != 0 ||
-			waitpid(pid, &status, 0) != pid || status != 0))
-		rc = pk_err_set(err, PK_EINVAL,
-				"paddock-logs refuses these --logs, so nothing was changed");
+	int rc = local_run(strs_argv(&words), err);
+	if (rc > 0)
+		return pk_err_set(err, PK_EINVAL,
+				  "paddock-logs refuses these --logs, so nothing was changed");
 	return rc;
 }
 
@@ -111,9 +101,7 @@ static int save(const char *folder, const char *path, const struct pk_strs *sett
 	for (size_t i = 0; i < settings->count; i++)
 		add_line(&text, setting_of(settings->items[i]), here);
 	int rc = pk_dir_make(folder, FILE_DIR_MODE, err);
-	if (rc == 0)
-		rc = pk_file_replace(path, pk_buf_bytes(&text), FILE_MODE, true, err);
-	return rc;
+	return rc == 0 ? pk_file_replace(path, pk_buf_bytes(&text), FILE_MODE, true, err) : rc;
 }
 
 /* Its folder stays, so that forwarding can go on later where it has stopped. */
@@ -134,15 +122,12 @@ int up_logs_plan(struct cluster *c, const struct pk_strs *settings, struct pk_er
 	pk_text_auto_t *folder = pk_asprintf("%s/" FOLDER, c->dir),
 		       *path = pk_asprintf("%s/flags", folder);
 	bool had = daemons_count(c, DAEMON_LOGS) > 0;
-	int rc = 0;
 
 	if (is_off(settings))
 		pk_ignore(unlink(path), "forwarding may be off already");
-	else if (settings->count > 0)
-		rc = save(folder, path, settings, err);
+	else if (settings->count > 0 && save(folder, path, settings, err) != 0)
+		return err->code;
 	bool wanted = access(path, F_OK) == 0;
-	if (rc != 0)
-		return rc;
 	if (settings->count > 0 || !wanted)
 		daemons_stop_kind(c, DAEMON_LOGS);
 	if (wanted == had)

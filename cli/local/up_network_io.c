@@ -2,14 +2,11 @@
 
 #include <fcntl.h>
 #include <ifaddrs.h>
-#include <spawn.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/system/program_path.h"
 #include "cli/local/local_io.h"
 #include "net/sockets/addr.h"
 #include "seed/packaged.h"
@@ -116,28 +113,17 @@ int up_network_ensure(struct remote *r)
 	return rc;
 }
 
-static bool remove_from_kernel(void)
-{
-	const char *argv[] = { "paddock-net", "--remove", "--log_level=warn", NULL };
-	pk_text_auto_t *program = NULL;
-	int status = -1;
-	pid_t pid;
-
-	if (pk_program_find(argv[0], &program, &PK_ERR_INIT) == 0 &&
-	    posix_spawn(&pid, program, NULL, NULL, (char *const *)argv, environ) == 0)
-		waitpid(pid, &status, 0);
-	return status == 0;
-}
-
 void up_network_remove(const struct cluster *c)
 {
+	const char *const argv[] = { "paddock-net", "--remove", "--log_level=warn", NULL };
+
 	if (daemons_count(c, DAEMON_NETWORK) == 0 || access(PACKAGED_SEED, F_OK) == 0)
 		return;
 	int lock = open(LOCK_FILE, O_RDWR | O_CLOEXEC);
 
 	if (lock < 0) /* No overlay has run since the boot. */
 		return;
-	if (flock(lock, LOCK_EX | LOCK_NB) == 0 && !remove_from_kernel())
+	if (flock(lock, LOCK_EX | LOCK_NB) == 0 && local_run(argv, &PK_ERR_INIT) != 0)
 		cli_note("warning: the overlay's links and rules stay until paddock-net --remove "
 			 "succeeds");
 	close(lock);

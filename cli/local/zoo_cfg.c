@@ -22,7 +22,7 @@ char *zoo_cfg_get(struct pk_bytes text, const char *key)
 }
 
 /* The file's form is that of Java properties: a backslash stands for two. */
-void zoo_cfg_put(struct pk_buf *out, const char *key, const char *value)
+static void put_line(struct pk_buf *out, const char *key, const char *value)
 {
 	pk_buf_printf(out, "%s=", key);
 	for (const char *c = value; *c != '\0'; c++)
@@ -62,7 +62,7 @@ int zoo_cfg_edit(struct pk_bytes text, zoo_cfg_edit_f *edit, void *owner, struct
 		pk_buf_clear(&value);
 		if (rc == 0 && p.count == 1 &&
 		    edit(owner, p.rows[0].key, p.rows[0].value, &value)) {
-			zoo_cfg_put(out, p.rows[0].key, pk_buf_str(&value));
+			put_line(out, p.rows[0].key, pk_buf_str(&value));
 			changed++;
 		} else {
 			pk_buf_add_bytes(out, line);

@@ -18,7 +18,5 @@ typedef bool zoo_cfg_edit_f(void *owner, const char *key, const char *old, struc
  * lines, or PK_EINVAL. */
 PK_CHECKED int zoo_cfg_edit(struct pk_bytes text, zoo_cfg_edit_f *edit, void *owner,
 			    struct pk_buf *out, struct pk_err *err);
-/* Appends a line that sets the key. */
-void zoo_cfg_put(struct pk_buf *out, const char *key, const char *value);
 
 #endif
