@@ -120,22 +120,18 @@ static int unpack(const char *path, const char *name, int fd, struct pk_err *err
 	pk_text_auto_t *for_parent = pk_strdup(path), *for_base = pk_strdup(path);
 	const char *parent = dirname(for_parent);
 	uint8_t padding[512];
-	int rc = chdir(parent) == 0 ? 0
-				    : pk_err_set(err, PK_EIO, "%s: %s", parent, strerror(errno));
 
-	if (rc == 0) {
-		struct transfer t = { archive_read_new(),
-				      archive_write_disk_new(),
-				      name,
-				      basename(for_base),
-				      ARCHIVE_OK,
-				      .err = err };
+	if (chdir(parent) != 0)
+		return pk_err_set(err, PK_EIO, "%s: %s", parent, strerror(errno));
+	struct transfer t = {
+		archive_read_new(), archive_write_disk_new(), name, basename(for_base), ARCHIVE_OK,
+		.err = err
+	};
 
-		archive_read_support_format_tar(t.in);
-		archive_read_support_format_empty(t.in);
-		archive_write_disk_set_options(t.out, UNPACK_FLAGS);
-		rc = copy_entries(&t, archive_read_open_fd(t.in, fd, BLOCK_BYTES), false);
-	}
+	archive_read_support_format_tar(t.in);
+	archive_read_support_format_empty(t.in);
+	archive_write_disk_set_options(t.out, UNPACK_FLAGS);
+	int rc = copy_entries(&t, archive_read_open_fd(t.in, fd, BLOCK_BYTES), false);
 	while ((rc == 0 || rc == PK_ENOENT) && read(fd, padding, sizeof(padding)) > 0)
 		continue;
 	return rc;

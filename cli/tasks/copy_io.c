@@ -28,10 +28,9 @@ static const char *colon_of(const char *word)
 /* Returns owned: the prefix, and then the dirname or the basename of the path. */
 static char *part_of(const char *prefix, const char *path, char *(*part)(char *))
 {
-	char *copy = pk_strdup(path), *text = pk_asprintf("%s%s", prefix, part(copy));
+	pk_text_auto_t *copy = pk_strdup(path);
 
-	free(copy);
-	return text;
+	return pk_asprintf("%s%s", prefix, part(copy));
 }
 
 static int run_inside(struct remote *r, const struct copy *c, const char **words, size_t count,

@@ -61,7 +61,7 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 		    json_object_get(moving, value_str(task.at, "framework_id")) == NULL)
 			continue;
 		pk_text_auto_t *instance = pk_strndup(id, (size_t)(strchrnul(mark + 1, '.') - id));
-		char *name = pk_asprintf("/%.*s", (int)(mark - id), id);
+		pk_text_auto_t *name = pk_asprintf("/%.*s", (int)(mark - id), id);
 		for (char *at = name; (at = strchr(at, '_')) != NULL;)
 			*at = '/';
 		if (value_set_add(seen, instance)) {
@@ -71,7 +71,6 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 			if (value_is(task.at, "slave_id", agent_id))
 				count(service, "here");
 		}
-		free(name);
 	}
 	return counts;
 }

@@ -104,7 +104,6 @@ static int check_apps(struct drain_watch *w, json_t *progress)
 {
 	struct remote *r = w->r;
 	pk_buf_auto_t text = PK_BUF_INIT;
-	int rc = 0;
 
 	if (w->baseline != NULL && read_services(w) != 0)
 		return r->err.code;
@@ -113,10 +112,10 @@ static int check_apps(struct drain_watch *w, json_t *progress)
 		progress, w->keeps ? w->baseline : NULL, awaited, net_now_ms(r->loop),
 		r->cli->set.drain_wait_ms, &text);
 
-	if (verdict != AVAILABILITY_WHOLE)
-		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE,
-				"%s", pk_buf_str(&text));
-	return rc;
+	if (verdict == AVAILABILITY_WHOLE)
+		return 0;
+	return pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE, "%s",
+			  pk_buf_str(&text));
 }
 
 static int check_jobs(struct drain_watch *w, int64_t deadline_ms)

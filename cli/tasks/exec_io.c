@@ -348,16 +348,15 @@ static int collect(struct session *s, const struct peer *agent)
 	const json_t *known = value_at(answer, "wait_nested_container.exit_status");
 	int status = (int)json_integer_value(known);
 
-	if (rc == 0 && known == NULL)
-		rc = pk_err_set(&s->r->err, PK_ESTATE, "the command has no exit status: %s",
-				value_str(answer, "wait_nested_container.message"));
-	if (rc == 0) {
-		pk_ignore(remote_agent_call(s->r, agent, "REMOVE_NESTED_CONTAINER",
-					    json_incref(fields), NULL),
-			  "else its files go with the task's");
-		rc = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-	}
-	return rc;
+	if (rc != 0)
+		return rc;
+	if (known == NULL)
+		return pk_err_set(&s->r->err, PK_ESTATE, "the command has no exit status: %s",
+				  value_str(answer, "wait_nested_container.message"));
+	pk_ignore(remote_agent_call(s->r, agent, "REMOVE_NESTED_CONTAINER", json_incref(fields),
+				    NULL),
+		  "else its files go with the task's");
+	return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
 int exec_run(struct remote *r, const json_t *task, const struct exec_opts *opts)

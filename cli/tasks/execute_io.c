@@ -45,9 +45,10 @@ static int add_resources(json_t *task, const char *text, struct pk_err *err)
 
 static int add_environment(json_t *task, const char *text, struct pk_err *err)
 {
-	json_t *variables = read_json("env", text, err), *value;
+	json_auto_t *variables = read_json("env", text, err);
 	bool texts = json_is_object(variables);
 	const char *name;
+	json_t *value;
 
 	if (variables == NULL)
 		return PK_EINVAL;
@@ -56,7 +57,6 @@ static int add_environment(json_t *task, const char *text, struct pk_err *err)
 		if (texts)
 			launch_add_variable(task, name, json_string_value(value));
 	}
-	json_decref(variables);
 	return texts ? 0 : pk_err_set(err, PK_EINVAL, "--env: write {\"NAME\": \"VALUE\"}");
 }
 
@@ -109,14 +109,14 @@ static int add_container(json_t *task, const struct cli_settings *set, struct pk
 
 static json_t *task_from_flags(const struct cli_settings *set, struct pk_err *err)
 {
-	json_t *task = json_pack("{s:o, s:{s:o}, s:{s:b, s:o*}}", "name", value_string(set->name),
-				 "task_id", "value", value_string(set->name), "command", "shell",
-				 set->shell, "value", value_string(set->command));
+	json_auto_t *task = json_pack("{s:o, s:{s:o}, s:{s:b, s:o*}}", "name",
+				      value_string(set->name), "task_id", "value",
+				      value_string(set->name), "command", "shell", set->shell,
+				      "value", value_string(set->command));
 
 	if (add_resources(task, set->resources, err) == 0 && add_container(task, set, err) == 0 &&
 	    (set->env_json == NULL || add_environment(task, set->env_json, err) == 0))
-		return task;
-	json_decref(task);
+		return json_incref(task);
 	return NULL;
 }
 

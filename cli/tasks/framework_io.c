@@ -237,16 +237,14 @@ static int run_filter(struct filter *f, const struct cli_settings *set, struct p
 static struct paddock_driver *open_driver(struct remote *r)
 {
 	struct scheduler_driver_config connection;
-	struct paddock_driver *driver = NULL;
 	pk_buf_auto_t masters = PK_BUF_INIT;
 
-	if (launch_find_master(r, &connection, &masters) == 0) {
-		connection.tls = net_tls_ref(connection.tls);
-		driver = sdk_scheduler_open(
-			&connection,
-			r->cli->set.explicit_acks ? PADDOCK_EXPLICIT_ACKNOWLEDGEMENTS : 0, &r->err);
-	}
-	return driver;
+	if (launch_find_master(r, &connection, &masters) != 0)
+		return NULL;
+	connection.tls = net_tls_ref(connection.tls);
+	return sdk_scheduler_open(&connection,
+				  r->cli->set.explicit_acks ? PADDOCK_EXPLICIT_ACKNOWLEDGEMENTS : 0,
+				  &r->err);
 }
 
 int cmd_framework(struct remote *r)

@@ -217,31 +217,24 @@ static void request_place(struct launch *l, int64_t now_ms)
 	l->asked |= waits;
 }
 
-/* Adds a line for each place that the master clears for this launch or keeps for another role. */
-static void explain_evictions(struct launch *l, struct pk_strs *lines)
-{
-	json_auto_t *places = NULL;
-
-	if (remote_master_list(l->r, "/paddock/evictions", "places", &places) == 0)
-		places_explain(places, launch_framework_id(l), lines);
-}
-
 /* Returns false when no agent is large enough. */
 static bool explain(struct launch *l)
 {
-	json_auto_t *wanted = launch_wanted(&l->spec), *agents = NULL, *roles = NULL;
+	json_auto_t *wanted = launch_wanted(&l->spec), *agents = NULL, *roles = NULL,
+		    *places = NULL;
 	pk_strs_auto_t lines = PK_STRS_INIT;
-	bool possible = true;
 
-	if (agent_list(l->r, &agents) == 0 &&
-	    remote_master_list(l->r, "/roles", "roles", &roles) == 0 && l->agent_id == NULL) {
-		possible = wait_explain(wanted, role_of(l), agents, roles, &lines);
-		if (l->spec.revocable)
-			possible |= slack_explain(wanted, agents, &lines);
-		explain_evictions(l, &lines);
-		if (l->agent_id == NULL)
-			say_once(l, &lines);
-	}
+	if (agent_list(l->r, &agents) != 0 ||
+	    remote_master_list(l->r, "/roles", "roles", &roles) != 0 || l->agent_id != NULL)
+		return true;
+	bool possible = wait_explain(wanted, role_of(l), agents, roles, &lines);
+	if (l->spec.revocable)
+		possible |= slack_explain(wanted, agents, &lines);
+	/* These are the places that the master clears for this launch or keeps for another role. */
+	if (remote_master_list(l->r, "/paddock/evictions", "places", &places) == 0)
+		places_explain(places, launch_framework_id(l), &lines);
+	if (l->agent_id == NULL)
+		say_once(l, &lines);
 	return possible;
 }
 
@@ -328,13 +321,12 @@ static int start_driver(struct launch *l)
 	struct remote *r = l->r;
 	int rc = launch_find_master(r, &config, &masters);
 
-	if (rc == 0) {
-		config.principal = l->spec.secret != NULL ? l->spec.principal : NULL;
-		config.secret = l->spec.secret;
-		l->driver = scheduler_driver_new(r->loop, &config, &owner, &r->err);
-		rc = l->driver != NULL ? 0 : r->err.code;
-	}
-	return rc;
+	if (rc != 0)
+		return rc;
+	config.principal = l->spec.secret != NULL ? l->spec.principal : NULL;
+	config.secret = l->spec.secret;
+	l->driver = scheduler_driver_new(r->loop, &config, &owner, &r->err);
+	return l->driver != NULL ? 0 : r->err.code;
 }
 
 int launch_open(struct launch **out, struct remote *r, const struct launch_spec *spec)

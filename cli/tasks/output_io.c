@@ -31,14 +31,9 @@ int output_open(struct output *o, struct remote *r, const json_t *task)
 
 /* ---- reading ---- */
 
-struct piece {
-	struct pk_buf data;
-	int64_t file_size;
-};
-
-/* `rotated`: from the file that was the present one before the last rotation. */
+/* Replaces *data by a piece of the file. `rotated`: from the file that was the present one before the last rotation. */
 static int read_piece(const struct output *o, struct remote *r, size_t stream, bool rotated,
-		      int64_t offset, struct piece *out)
+		      int64_t offset, struct pk_buf *data, int64_t *file_size)
 {
 	json_t *path = json_sprintf("%s/%s%s", o->sandbox, stream_names[stream],
 				    rotated ? ".1" : "");
@@ -47,10 +42,10 @@ static int read_piece(const struct output *o, struct remote *r, size_t stream, b
 	json_auto_t *answer = NULL;
 	int rc = remote_agent_call(r, &o->agent, "READ_FILE", fields, &answer);
 
-	pk_buf_clear(&out->data);
-	out->file_size = json_integer_value(value_at(answer, "read_file.size"));
+	pk_buf_clear(data);
+	*file_size = value_int(answer, "read_file.size");
 	if (rc == 0)
-		rc = pk_base64_decode(pk_bytes_str(value_str(answer, "read_file.data")), &out->data,
+		rc = pk_base64_decode(pk_bytes_str(value_str(answer, "read_file.data")), data,
 				      &r->err);
 	if (rc == PK_ENOENT)
 		return pk_err_set(
@@ -62,23 +57,23 @@ static int read_piece(const struct output *o, struct remote *r, size_t stream, b
 
 static int seek_stream(struct output *o, struct remote *r, size_t stream, int lines)
 {
-	struct piece piece = { 0 };
-	int rc = read_piece(o, r, stream, false, 0, &piece);
-	int64_t size = piece.file_size, at = size;
+	pk_buf_auto_t piece = PK_BUF_INIT;
+	int64_t size, size_now;
+	int rc = read_piece(o, r, stream, false, 0, &piece, &size);
+	int64_t at = size;
 
 	while (rc == 0 && at > 0 && lines > 0) {
 		int64_t from = at > READ_BYTES ? at - READ_BYTES : 0;
 
-		rc = read_piece(o, r, stream, false, from, &piece);
-		if ((int64_t)piece.data.len < at - from)
+		rc = read_piece(o, r, stream, false, from, &piece, &size_now);
+		if ((int64_t)piece.len < at - from)
 			break; /* rotated meanwhile */
 		for (; at > from; at--) {
-			if (piece.data.data[at - from - 1] == '\n' && at < size && --lines == 0)
+			if (piece.data[at - from - 1] == '\n' && at < size && --lines == 0)
 				break;
 		}
 	}
 	o->offset[stream] = at;
-	pk_buf_release(&piece.data);
 	return rc;
 }
 
@@ -141,20 +136,19 @@ static void pass_on(struct output *o, const struct remote *r, size_t stream, str
 /* To the end that the file has at first, so that a busy writer cannot hold us. */
 static int pump_file(struct output *o, struct remote *r, size_t stream, bool rotated, bool *shrunk)
 {
-	struct piece piece = { 0 };
-	int64_t end = -1;
+	pk_buf_auto_t piece = PK_BUF_INIT;
+	int64_t size, end = -1;
 	int rc;
 
 	do {
-		rc = read_piece(o, r, stream, rotated, o->offset[stream], &piece);
-		*shrunk = rc == 0 && piece.file_size < o->offset[stream];
-		end = end < 0 ? piece.file_size : end;
-		o->offset[stream] += (int64_t)piece.data.len;
-		pass_on(o, r, stream, pk_buf_bytes(&piece.data));
+		rc = read_piece(o, r, stream, rotated, o->offset[stream], &piece, &size);
+		*shrunk = rc == 0 && size < o->offset[stream];
+		end = end < 0 ? size : end;
+		o->offset[stream] += (int64_t)piece.len;
+		pass_on(o, r, stream, pk_buf_bytes(&piece));
 		if (fflush(stdout) != 0 || ferror(stdout))
 			rc = pk_err_set(&r->err, PK_ECLOSED, "standard output cannot be written");
-	} while (rc == 0 && piece.data.len > 0 && o->offset[stream] < end);
-	pk_buf_release(&piece.data);
+	} while (rc == 0 && piece.len > 0 && o->offset[stream] < end);
 	return rc;
 }
 

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "cli/remote_io.h"
-#include "cli/table.h"
+#include "cli/tasks/state.h"
 
 #define TARGET "/paddock/priorities"
 
@@ -56,8 +56,7 @@ static json_t *effective(const json_t *all, const char *role)
 		const char *name = value_str(each.at, "role");
 		size_t len = strlen(name);
 
-		if (len > longest && strncmp(role, name, len) == 0 &&
-		    (role[len] == '\0' || role[len] == '/')) {
+		if (len > longest && path_is_within(role, name)) {
 			nearest = each.at;
 			longest = len;
 		}

@@ -13,8 +13,8 @@ static int load_quotas(struct remote *r, const char *role, json_t **quotas)
 
 	*quotas = json_array();
 	DOC_EACH (each, roles) {
-		bool has_quota = json_object_size(value_at(each.at, "quota.limit")) > 0 ||
-				 json_object_size(value_at(each.at, "quota.guarantee")) > 0;
+		bool has_quota = value_count(each.at, "quota.limit") > 0 ||
+				 value_count(each.at, "quota.guarantee") > 0;
 
 		if (has_quota && (role == NULL || value_is(each.at, "name", role)))
 			json_array_append(*quotas, value_at(each.at, "quota"));
@@ -45,16 +45,14 @@ static int update(struct remote *r, const char *role)
 		rc = scalars_parse(limits, c->args.items[i], &r->err);
 	if (rc == 0 && c->set.guarantee != NULL)
 		rc = scalars_parse(guarantees, c->set.guarantee, &r->err);
-	if (rc == 0) {
-		json_t *config = json_pack("{s:s, s:o, s:o}", "role", role, "limits",
-					   as_values(limits), "guarantees", as_values(guarantees));
+	if (rc != 0)
+		return rc;
+	json_t *config = json_pack("{s:s, s:o, s:o}", "role", role, "limits", as_values(limits),
+				   "guarantees", as_values(guarantees));
+	json_t *fields = json_pack("{s:b, s:[o]}", "force", c->set.force_quota, "quota_configs",
+				   config);
 
-		rc = remote_master_call(r, "UPDATE_QUOTA",
-					json_pack("{s:b, s:[o]}", "force", c->set.force_quota,
-						  "quota_configs", config),
-					NULL);
-	}
-	return rc;
+	return remote_master_call(r, "UPDATE_QUOTA", fields, NULL);
 }
 
 static void print_quotas(const json_t *quotas)

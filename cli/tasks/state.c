@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/local/strs.h"
 #include "mesosproto/resources/well_known.h"
 
 #define AGENTS_EXPLAINED 10
@@ -293,12 +294,6 @@ static double scalar(const json_t *doc, const char *path, const char *name)
 	return json_number_value(json_object_get(value_at(doc, path), name));
 }
 
-static void add_line(struct pk_strs *lines, char *line)
-{
-	pk_strs_add(lines, pk_bytes_str(line));
-	free(line);
-}
-
 static void explain_quota(const json_t *wanted, const json_t *role, struct pk_strs *lines)
 {
 	const char *name;
@@ -309,13 +304,12 @@ static void explain_quota(const json_t *wanted, const json_t *role, struct pk_st
 		double used = scalar(role, "quota.consumed", name);
 
 		if (want > 0 && used + want > json_number_value(limit) + SLACK)
-			add_line(lines,
-				 pk_asprintf("role %s: its quota limits %s to %s; %s are in use, "
-					     "the task asks for %s",
-					     value_str(role, "name"), name,
-					     amount_of(name, json_number_value(limit)).text,
-					     amount_of(name, used).text,
-					     amount_of(name, want).text));
+			strs_printf(lines,
+				    "role %s: its quota limits %s to %s; %s are in use, the task "
+				    "asks for %s",
+				    value_str(role, "name"), name,
+				    amount_of(name, json_number_value(limit)).text,
+				    amount_of(name, used).text, amount_of(name, want).text);
 	}
 }
 
@@ -396,12 +390,10 @@ bool wait_explain(json_t *wanted, const char *role, const json_t *agents, const 
 
 		possible |= explain_agent(wanted, role, agent.at, &why);
 		if (agent.index < AGENTS_EXPLAINED)
-			add_line(lines,
-				 pk_asprintf("%s %s", agent_name(agent.at), pk_buf_str(&why)));
+			strs_printf(lines, "%s %s", agent_name(agent.at), pk_buf_str(&why));
 	}
 	if (count > AGENTS_EXPLAINED)
-		add_line(lines,
-			 pk_asprintf("and %zu more: see paddock agents", count - AGENTS_EXPLAINED));
+		strs_printf(lines, "and %zu more: see paddock agents", count - AGENTS_EXPLAINED);
 	if (count == 0)
 		pk_strs_add(lines, pk_bytes_str("the cluster has no agent"));
 	return possible;

@@ -163,11 +163,10 @@ static json_t *read_evictions(struct remote *r)
 static void print_evictions(const json_t *evictions, const json_t *agents)
 {
 	struct table t = evictions_table(evictions, agents, (double)net_wall_ms() / 1000);
-	pk_buf_auto_t sentence = PK_BUF_INIT;
 
-	evictions_sentence(evictions, &sentence);
 	putchar('\n');
-	cli_say("%s", pk_buf_str(&sentence));
+	cli_say("Evictions under this leader: %.0f for a higher priority, %.0f for memory.",
+		value_real(evictions, "counts.priority"), value_real(evictions, "counts.memory"));
 	table_print(&t, "you may see none of the evicted tasks");
 }
 

@@ -134,11 +134,10 @@ int task_find(struct remote *r, const char *word, json_t **task)
 	json_auto_t *tasks = NULL;
 	int rc = list_candidates(r, word, &tasks);
 
-	if (rc == 0) {
-		*task = json_incref(task_pick(tasks, word, &r->err));
-		rc = *task != NULL ? 0 : PK_ENOENT;
-	}
-	return rc;
+	if (rc != 0)
+		return rc;
+	*task = json_incref(task_pick(tasks, word, &r->err));
+	return *task != NULL ? 0 : PK_ENOENT;
 }
 
 int agent_find(struct remote *r, const char *word, json_t **agent)
@@ -146,11 +145,10 @@ int agent_find(struct remote *r, const char *word, json_t **agent)
 	json_auto_t *agents = NULL;
 	int rc = agent_list(r, &agents);
 
-	if (rc == 0) {
-		*agent = json_incref(agent_pick(agents, word, &r->err));
-		rc = *agent != NULL ? 0 : PK_ENOENT;
-	}
-	return rc;
+	if (rc != 0)
+		return rc;
+	*agent = json_incref(agent_pick(agents, word, &r->err));
+	return *agent != NULL ? 0 : PK_ENOENT;
 }
 
 int task_refresh(struct remote *r, json_t **task)

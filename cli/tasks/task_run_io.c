@@ -63,14 +63,13 @@ static json_t *task_of(const struct cli *c, struct pk_err *err)
 	if (pk_random_secret(&suffix, sizeof(suffix), err) != 0)
 		return NULL;
 	pk_text_auto_t *id = pk_asprintf("%s.%08" PRIx32, name, suffix);
-	json_t *task = json_pack("{s:o, s:{s:o}, s:o}", "name", value_string(name), "task_id",
-				 "value", value_string(id), "command", command_of(&c->args));
+	json_auto_t *task = json_pack("{s:o, s:{s:o}, s:o}", "name", value_string(name), "task_id",
+				      "value", value_string(id), "command", command_of(&c->args));
 	if (set->image != NULL)
 		json_object_set_new(task, "container",
 				    launch_container(set->image, set->docker != 0, set->pull));
 	if (add_resources(task, set, err) == 0 && add_variables(task, &set->env, err) == 0)
-		return task;
-	json_decref(task);
+		return json_incref(task);
 	return NULL;
 }
 
@@ -120,15 +119,13 @@ struct run {
 	struct pk_buf gathered[OUTPUT_STREAMS];
 };
 
-/* Takes status. */
-static void note_status(struct run *run, json_t *status)
+static void note_status(struct run *run, const json_t *status)
 {
 	json_decref(run->task);
 	run->task = json_pack("{s:s, s:s, s:s, s:s, s:s}", "id", value_str(status, "task_id.value"),
 			      "framework_id", launch_framework_id(run->launch), "slave_id",
 			      launch_agent_id(run->launch), "state", value_str(status, "state"),
 			      "message", value_str(status, "message"));
-	json_decref(status);
 }
 
 static int pump(struct run *run)
@@ -149,7 +146,7 @@ static int follow(struct run *run)
 
 	while (!launch_over(run->launch) &&
 	       !(detach && value_is(run->task, "state", "TASK_RUNNING"))) {
-		json_t *status = NULL;
+		json_auto_t *status = NULL;
 		int rc = launch_next(run->launch, &status);
 
 		if (rc != 0)
@@ -210,7 +207,6 @@ static int run_as_nobody(struct run *run)
 	json_decref(run->task);
 	run->launch = NULL;
 	run->task = NULL;
-	run->output = (struct output){ 0 };
 	int rc = start(run->r, "nobody", &run->launch);
 	return rc == 0 ? follow(run) : rc;
 }

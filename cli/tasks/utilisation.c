@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "cli/local/strs.h"
 #include "cli/tasks/state.h"
 
 #define EVICTIONS_SHOWN 10
@@ -114,25 +115,11 @@ struct table evictions_table(const json_t *evictions, const json_t *agents, doub
 	return t;
 }
 
-void evictions_sentence(const json_t *evictions, struct pk_buf *out)
-{
-	pk_buf_printf(
-		out, "Evictions under this leader: %.0f for a higher priority, %.0f for memory.",
-		value_real(evictions, "counts.priority"), value_real(evictions, "counts.memory"));
-}
-
 /* ---- why a launch waits ---- */
-
-static void take_line(struct pk_strs *lines, struct pk_buf *line)
-{
-	pk_strs_add(lines, pk_buf_bytes(line));
-	pk_buf_release(line);
-}
 
 bool slack_explain(const json_t *wanted, const json_t *agents, struct pk_strs *lines)
 {
 	json_auto_t *list = utilisation_of(agents, NULL);
-	struct pk_buf line = PK_BUF_INIT;
 	double most[PK_COUNT(resources)] = { 0 };
 	bool possible = false;
 
@@ -149,19 +136,18 @@ bool slack_explain(const json_t *wanted, const json_t *agents, struct pk_strs *l
 		possible |= fits;
 	}
 	if (utilisation_has_revocable(list))
-		pk_buf_printf(&line, "the most free slack of an agent is %s cpus and %s mem",
-			      amount_of("cpus", most[0]).text, amount_of("mem", most[1]).text);
+		strs_printf(lines, "the most free slack of an agent is %s cpus and %s mem",
+			    amount_of("cpus", most[0]).text, amount_of("mem", most[1]).text);
 	else
-		pk_buf_add_str(&line, "no agent offers slack: that needs --paddock.oversubscribe, "
-				      "and tasks that have run for its window");
-	take_line(lines, &line);
+		strs_printf(lines, "no agent offers slack: that needs --paddock.oversubscribe, "
+				   "and tasks that have run for its window");
 	return possible;
 }
 
 static void explain_place(const json_t *place, bool is_ours, struct pk_strs *lines)
 {
 	size_t victims = value_count(place, "victims");
-	struct pk_buf line = PK_BUF_INIT;
+	pk_buf_auto_t line = PK_BUF_INIT;
 
 	pk_buf_printf(&line, "%s keeps %s for ", value_str(place, "hostname"),
 		      value_str(place, "resources"));
@@ -176,7 +162,7 @@ static void explain_place(const json_t *place, bool is_ours, struct pk_strs *lin
 	}
 	if (victims > VICTIMS_SHOWN)
 		pk_buf_printf(&line, " and %zu more", victims - VICTIMS_SHOWN);
-	take_line(lines, &line);
+	pk_strs_add(lines, pk_buf_bytes(&line));
 }
 
 void places_explain(const json_t *places, const char *framework_id, struct pk_strs *lines)

@@ -21,8 +21,6 @@ struct table utilisation_table(const json_t *list);
 
 /* Returns a table of the newest evictions in the master's /paddock/evictions. */
 struct table evictions_table(const json_t *evictions, const json_t *agents, double now_s);
-/* Appends a sentence that counts those evictions by their cause. */
-void evictions_sentence(const json_t *evictions, struct pk_buf *out);
 
 /* Adds a line that tells the most slack that any agent has free. Returns whether an agent's slack
  * could hold the cpus and memory of `wanted` once it is free. */
