@@ -1,7 +1,7 @@
 #include "cli/machines/firewall.h"
 
-#include "api/value.h"
 #include "base/daemons.h"
+#include "cli/doc.h"
 
 /* The pattern matches paddock0, paddock-br and paddock-vx. The Docker Engine puts paddock-br into a zone of its own, and
  * would fail if another zone had exactly that name. */
@@ -150,13 +150,12 @@ void firewall_add_fixed_ports(const json_t *definition, json_t *ports)
 	json_auto_t *pending = json_pack("[O*]", definition);
 
 	for (size_t next = 0; next < json_array_size(pending); next++) {
-		json_t *each = json_array_get(pending, next), *port;
-		size_t i;
+		json_t *each = json_array_get(pending, next);
 
 		json_array_extend(pending, each);
 		json_array_extend(pending, value_at(each, "apps"));
 		json_array_extend(pending, value_at(each, "groups"));
-		json_array_foreach (value_at(each, "portDefinitions"), i, port)
-			add_fixed_port(port, ports);
+		DOC_EACH (port, value_at(each, "portDefinitions"))
+			add_fixed_port(port.at, ports);
 	}
 }

@@ -62,13 +62,11 @@ static void list_machines(struct remote *r, const json_t *status, struct fleet *
 
 static int ask_machine(struct remote *r, struct fleet_machine *m)
 {
-	pk_buf_auto_t text = PK_BUF_INIT;
-
 	cli_progress("asking %s", m->name);
 	m->status = node_status(r, m->address);
-	if (m->status != NULL &&
-	    node_ask(r, m->address, (struct node_request){ .target = SHARED_ROUTE }, &text) == 0)
-		m->settings = value_parse(pk_buf_bytes(&text), &r->err);
+	if (m->status != NULL)
+		m->settings = node_ask_json(r, m->address,
+					    (struct node_request){ .target = SHARED_ROUTE });
 	cli_progress_end();
 	return m->status == NULL || m->settings != NULL ? 0 : r->err.code;
 }

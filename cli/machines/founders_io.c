@@ -153,16 +153,16 @@ static int write_seed(struct remote *r, json_t *seed, bool *updatable)
 {
 	pk_text_auto_t *name = pk_asprintf("seeds/%s.conf", seed_text(seed, "name"));
 	pk_buf_auto_t text = PK_BUF_INIT;
-	int rc = secrets_enrol(r, seed);
 
+	if (secrets_enrol(r, seed) != 0)
+		return r->err.code;
 	seed_format(seed, false, &text);
 	*updatable = strstr(pk_buf_str(&text), "\nupdate.key.") != NULL;
-	if (rc == 0)
-		rc = secrets_store(r, name, &text);
-	if (rc == 0)
-		cli_say("    sudo paddock image flash DISK IMAGE --seed %s/%s    # %s",
-			secrets_folder(r), name, seed_text(seed, "address"));
-	return rc;
+	if (secrets_store(r, name, &text) != 0)
+		return r->err.code;
+	cli_say("    sudo paddock image flash DISK IMAGE --seed %s/%s    # %s", secrets_folder(r),
+		name, seed_text(seed, "address"));
+	return 0;
 }
 
 /* A migration needs different names on its two sides, and a node that has booted gets another name only by a reset. */

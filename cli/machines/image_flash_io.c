@@ -64,18 +64,17 @@ int image_sector_bytes(int fd)
 static int check_device(struct flash *f, dev_t device, struct pk_err *err)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
-	int rc = 0;
 
 	if (read_attribute(device, "partition", &text))
-		rc = pk_err_set(err, PK_EINVAL, "%s is a partition; name the whole disk",
-				f->disk_path);
-	else if (ioctl(f->disk, BLKSSZGET, &f->sector_bytes) != 0 ||
-		 (f->sector_bytes != SECTOR_BYTES && f->sector_bytes != LARGE_SECTOR_BYTES))
-		rc = pk_err_set(err, PK_EINVAL, "%s: a node needs sectors of 512 or 4096 bytes",
-				f->disk_path);
-	else if (read_attribute(device, "device/model", &text))
+		return pk_err_set(err, PK_EINVAL, "%s is a partition; name the whole disk",
+				  f->disk_path);
+	if (ioctl(f->disk, BLKSSZGET, &f->sector_bytes) != 0 ||
+	    (f->sector_bytes != SECTOR_BYTES && f->sector_bytes != LARGE_SECTOR_BYTES))
+		return pk_err_set(err, PK_EINVAL, "%s: a node needs sectors of 512 or 4096 bytes",
+				  f->disk_path);
+	if (read_attribute(device, "device/model", &text))
 		cli_note("%s: %s", f->disk_path, pk_buf_str(&text));
-	return rc;
+	return 0;
 }
 
 /* A mistyped device must not become a file in /dev. */

@@ -104,56 +104,77 @@ static int add_file(struct remote *r, const char *key, const char *path, struct 
 	pk_buf_auto_t content = PK_BUF_INIT;
 	bool for_ssh = seed_suffix(key, "ssh.key.") != NULL;
 	bool is_key = for_ssh || seed_suffix(key, "update.key.") != NULL;
-	int rc = pk_file_read(path, SEED_BYTES_MAX, &content, &r->err);
-	struct pk_bytes bytes = pk_buf_bytes(&content);
 
-	if (rc == 0 && is_key && pk_text_unmark(&bytes, &r->err) != 0)
-		rc = pk_err_wrap(&r->err, "%s", path);
-	if (rc == 0 && bytes.len == 0)
-		rc = pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
-	const char *fault = rc == 0 && is_key ? key_fault(bytes, for_ssh) : NULL;
+	if (pk_file_read(path, SEED_BYTES_MAX, &content, &r->err) != 0)
+		return r->err.code;
+	struct pk_bytes bytes = pk_buf_bytes(&content);
+	if (is_key && pk_text_unmark(&bytes, &r->err) != 0)
+		return pk_err_wrap(&r->err, "%s", path);
+	if (bytes.len == 0)
+		return pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
+	const char *fault = is_key ? key_fault(bytes, for_ssh) : NULL;
 	if (fault != NULL)
-		rc = pk_err_set(&r->err, PK_EINVAL, "%s %s", path, fault);
-	if (rc == 0)
-		pk_base64_encode(bytes, out);
-	return rc;
+		return pk_err_set(&r->err, PK_EINVAL, "%s %s", path, fault);
+	pk_base64_encode(bytes, out);
+	return 0;
 }
 
-int image_seed_line(struct remote *r, const char *argument, struct pk_buf *out)
+static int add_line(struct remote *r, const char *argument, struct pk_buf *out)
 {
 	const char *equals = strchr(argument, '=');
 	pk_buf_auto_t value = PK_BUF_INIT;
-	int rc = 0;
 
 	if (equals == NULL)
 		return pk_err_set(&r->err, PK_EINVAL, "%s: want KEY=VALUE", argument);
 	pk_text_auto_t *key = pk_strndup(argument, (size_t)(equals - argument));
 	json_auto_t *trial = json_object();
-	if (equals[1] == '@' && seed_is_content(key))
-		rc = add_file(r, key, equals + 2, &value);
-	else
+	if (equals[1] != '@' || !seed_is_content(key))
 		pk_buf_add_str(&value, equals + 1);
-	if (rc == 0)
-		rc = seed_set(trial, key, pk_buf_str(&value), SEED_NEW, &r->err);
-	if (rc == 0)
-		pk_buf_printf(out, "%s=%s\n", key, pk_buf_str(&value));
-	return rc;
+	else if (add_file(r, key, equals + 2, &value) != 0)
+		return r->err.code;
+	if (seed_set(trial, key, pk_buf_str(&value), SEED_NEW, &r->err) != 0)
+		return r->err.code;
+	pk_buf_printf(out, "%s=%s\n", key, pk_buf_str(&value));
+	return 0;
+}
+
+int image_seed_lines(struct remote *r, size_t first, struct pk_buf *out)
+{
+	for (size_t i = first; i < r->cli->args.count; i++)
+		if (add_line(r, r->cli->args.items[i], out) != 0)
+			return r->err.code;
+	return 0;
+}
+
+int image_refuse_keys(struct remote *r, const json_t *seed, const char *keys)
+{
+	pk_strs_auto_t own = pk_strs_split(keys, " ");
+
+	for (size_t i = 0; i < own.count; i++)
+		if (json_object_get(seed, own.items[i]) != NULL)
+			return pk_err_set(&r->err, PK_EINVAL, "%s is set by this command itself",
+					  own.items[i]);
+	return 0;
+}
+
+bool image_user_types(struct remote *r, const char *answer)
+{
+	char line[PATH_MAX];
+	bool is_typed = fgets(line, sizeof(line), stdin) != NULL;
+
+	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
+	return is_typed && pk_bytes_is(pk_text_trim(pk_bytes_str(line)), answer);
 }
 
 int image_confirm(struct remote *r, const char *name)
 {
-	char line[PATH_MAX];
-
 	if (r->cli->set.yes)
 		return 0;
 	if (!isatty(STDIN_FILENO))
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "this erases all data on %s; confirm with --yes", name);
 	cli_note("This erases all data on %s. To go on, type that name:", name);
-	bool is_typed = fgets(line, sizeof(line), stdin) != NULL;
-
-	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
-	if (is_typed && pk_bytes_is(pk_text_trim(pk_bytes_str(line)), name))
+	if (image_user_types(r, name))
 		return 0;
 	return pk_err_set(&r->err, PK_ESTATE, "not confirmed; nothing was changed");
 }
@@ -167,7 +188,7 @@ static int add_keys(struct remote *r, const char *family, const struct pk_strs *
 		pk_text_auto_t *argument = pk_asprintf("%s.%zu=@%s", family, i + 1,
 						       paths->items[i]);
 
-		rc = image_seed_line(r, argument, out);
+		rc = add_line(r, argument, out);
 	}
 	return rc;
 }
@@ -187,21 +208,18 @@ int image_gather(struct remote *r, size_t first, json_t *seed)
 {
 	const struct cli *c = r->cli;
 	pk_buf_auto_t text = PK_BUF_INIT;
-	int rc = c->set.from != NULL ? pk_file_read(c->set.from, SEED_BYTES_MAX, &text, &r->err)
-				     : 0;
 
-	if (rc == 0 && text.len > 0 && seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
-		rc = pk_err_wrap(&r->err, "%s", c->set.from);
+	if (c->set.from != NULL && pk_file_read(c->set.from, SEED_BYTES_MAX, &text, &r->err) != 0)
+		return r->err.code;
+	if (text.len > 0 && seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
+		return pk_err_wrap(&r->err, "%s", c->set.from);
 	pk_buf_clear(&text);
-	for (size_t i = first; rc == 0 && i < c->args.count; i++)
-		rc = image_seed_line(r, c->args.items[i], &text);
-	if (rc == 0)
-		rc = add_keys(r, "update.key", &c->set.update_keys, &text);
-	if (rc == 0)
-		rc = add_keys(r, "ssh.key", &c->set.ssh_keys, &text);
-	if (rc == 0)
-		rc = seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err);
-	return rc == 0 ? image_check_flags(r, seed) : rc;
+	if (image_seed_lines(r, first, &text) != 0 ||
+	    add_keys(r, "update.key", &c->set.update_keys, &text) != 0 ||
+	    add_keys(r, "ssh.key", &c->set.ssh_keys, &text) != 0 ||
+	    seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
+		return r->err.code;
+	return image_check_flags(r, seed);
 }
 
 /* Replaces a seed's text by a FAT volume that holds it. */
@@ -264,23 +282,18 @@ int image_check_seed_path(struct remote *r, const char *path)
 int image_write_seed(struct remote *r, const char *path, json_t *seed)
 {
 	pk_buf_auto_t content = PK_BUF_INIT;
-	int rc = seed_site_check(seed, &r->err);
 
-	if (rc == 0)
-		rc = add_credentials(r, seed);
+	if (seed_site_check(seed, &r->err) != 0 || add_credentials(r, seed) != 0)
+		return r->err.code;
 	seed_format(seed, false, &content);
 	bool updatable = strstr(pk_buf_str(&content), "\nupdate.key.") != NULL;
-	if (rc == 0 && ends_in(path, ".img"))
-		rc = wrap_in_volume(r, &content);
-	if (rc == 0 && ends_in(path, ".cmdline"))
-		rc = write_word(r, seed, &content);
-	if (rc == 0)
-		rc = pk_file_replace(path, pk_buf_bytes(&content), 0600, true, &r->err);
-	if (rc == 0)
-		cli_say("%s is the seed of %s; it holds the node's keys.%s", path,
-			seed_text(seed, "name"),
-			updatable ? "" : " Without --update-key the node takes no update.");
-	return rc;
+	if ((ends_in(path, ".img") && wrap_in_volume(r, &content) != 0) ||
+	    (ends_in(path, ".cmdline") && write_word(r, seed, &content) != 0) ||
+	    pk_file_replace(path, pk_buf_bytes(&content), 0600, true, &r->err) != 0)
+		return r->err.code;
+	cli_say("%s is the seed of %s; it holds the node's keys.%s", path, seed_text(seed, "name"),
+		updatable ? "" : " Without --update-key the node takes no update.");
+	return 0;
 }
 
 int cmd_image_seed(struct remote *r)

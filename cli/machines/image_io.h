@@ -16,8 +16,10 @@ PK_CHECKED int image_put_seed(struct remote *r, int fd, const char *volume, cons
 			      struct pk_bytes seed);
 /* Appends a seed file's text, if a node would accept it. */
 PK_CHECKED int image_read_seed(struct remote *r, const char *path, struct pk_buf *out);
-/* Appends an argument KEY=VALUE or KEY=@FILE as a line of a seed. */
-PK_CHECKED int image_seed_line(struct remote *r, const char *argument, struct pk_buf *out);
+/* Appends each argument from `first` on, KEY=VALUE or KEY=@FILE, as a line of a seed. */
+PK_CHECKED int image_seed_lines(struct remote *r, size_t first, struct pk_buf *out);
+/* Refuses a seed that has one of the keys, which the command sets itself. They are separated by blanks. */
+PK_CHECKED int image_refuse_keys(struct remote *r, const json_t *seed, const char *keys);
 /* Has the daemons judge their flags among the keys, and prints their warnings. */
 PK_CHECKED int image_check_flags(struct remote *r, const json_t *seed);
 /* Sets the keys of --from, of the arguments from `first` on, and of --update-key and --ssh-key. The daemons
@@ -32,6 +34,8 @@ PK_CHECKED int image_unpack(struct remote *r, const char *path, int fd);
 /* Returns the sector size for which a raw image was made, or 0 if it has no partition table. */
 int image_sector_bytes(int fd);
 bool image_boots_by_bios(int fd); /* false: the disk is for UEFI */
+/* Waits for a line of standard input, and returns whether it is `answer`. */
+bool image_user_types(struct remote *r, const char *answer);
 /* Asks for confirmation. Succeeds with --yes, or when the user types `name`. */
 PK_CHECKED int image_confirm(struct remote *r, const char *name);
 

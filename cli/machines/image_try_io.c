@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/local/cluster_io.h"
+#include "cli/local/strs.h"
 #include "cli/machines/image_io.h"
 #include "cli/machines/node_io.h"
 #include "cli/machines/try_qemu_io.h"
@@ -137,7 +138,8 @@ static char *built_image(void)
 {
 	static const char *const patterns[] = { "signed/paddock-*-vm-bios.raw",
 						"paddock-*-vm-bios.raw" };
-	char *self = realpath("/proc/self/exe", NULL), *newest = NULL;
+	pk_text_auto_t *self = realpath("/proc/self/exe", NULL);
+	char *newest = NULL;
 	time_t newest_s = 0;
 	glob_t found = { 0 };
 	struct stat st;
@@ -158,35 +160,21 @@ static char *built_image(void)
 		newest_s = st.st_mtime;
 	}
 	globfree(&found);
-	free(self);
 	return newest;
 }
 
 /* Returns owned: the keys that all nodes share, or NULL with r->err. */
 static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 {
-	static const char *const own[] = { "name",
-					   "address",
-					   "role",
-					   "members",
-					   "join",
-					   "gateway.port",
-					   "net.eth0.address",
-					   "net.eth0.gateway",
-					   "net.eth0.dns" };
+	static const char own[] = "name address role members join gateway.port "
+				  "net.eth0.address net.eth0.gateway net.eth0.dns";
 	json_auto_t *keys = json_object();
 	pk_buf_auto_t members = PK_BUF_INIT;
 
 	if ((!try_has_kvm() &&
 	     seed_read(keys, pk_bytes_str(emulated_settings), SEED_NEW, &r->err) != 0) ||
-	    image_gather(r, first_key, keys) != 0)
+	    image_gather(r, first_key, keys) != 0 || image_refuse_keys(r, keys, own) != 0)
 		return NULL;
-	for (size_t i = 0; i < PK_COUNT(own); i++) {
-		if (json_object_get(keys, own[i]) == NULL)
-			continue;
-		pk_err_set(&r->err, PK_EINVAL, "%s is set by this command itself", own[i]);
-		return NULL;
-	}
 	/* Three control nodes outlast the loss of one, and further nodes are workers. */
 	for (int node = 1; node <= (node_count >= 3 ? 3 : 1); node++)
 		pk_buf_printf(&members, "%s" TRY_NETWORK "%d", node > 1 ? "," : "", node);
@@ -210,11 +198,10 @@ static int write_seed(struct remote *r, const struct try_rack *rack, const json_
 		json_object_set(seed, "join", value_at(common, "members"));
 		json_object_del(seed, "members");
 	}
-	int rc = secrets_enrol(r, seed);
+	if (secrets_enrol(r, seed) != 0)
+		return r->err.code;
 	seed_format(seed, false, &text);
-	if (rc == 0)
-		rc = pk_file_replace(path, pk_buf_bytes(&text), 0600, false, &r->err);
-	return rc;
+	return pk_file_replace(path, pk_buf_bytes(&text), 0600, false, &r->err);
 }
 
 static int write_disk(struct remote *r, struct try_rack *rack, const char *image, int node)
@@ -241,14 +228,13 @@ static int fill_folder(struct remote *r, struct try_rack *rack, const char *imag
 		       const json_t *common)
 {
 	pk_buf_auto_t password = PK_BUF_INIT;
-	int rc = secure_folder_create(r, &password);
 
-	for (int node = 1; rc == 0 && node <= rack->node_count; node++)
-		if ((rc = write_seed(r, rack, common, node)) == 0)
-			rc = write_disk(r, rack, image, node);
-	if (rc == 0)
-		rc = try_check_tools(r, rack);
-	return rc == 0 ? save(rack, &r->err) : rc;
+	if (secure_folder_create(r, &password) != 0)
+		return r->err.code;
+	for (int node = 1; node <= rack->node_count; node++)
+		if (write_seed(r, rack, common, node) != 0 || write_disk(r, rack, image, node) != 0)
+			return r->err.code;
+	return try_check_tools(r, rack) == 0 ? save(rack, &r->err) : r->err.code;
 }
 
 /* The folder must be new or empty, because --wipe deletes keys, which may be those of a real cluster. */
@@ -274,13 +260,13 @@ static int create(struct remote *r, struct try_rack *rack)
 				  "name the image, a .raw or .raw.zst file; make image builds one");
 	rack->node_count = r->cli->set.try_nodes > 0 ? r->cli->set.try_nodes : 1;
 	json_auto_t *common = common_keys(r, names_image, rack->node_count);
-	int rc = common != NULL ? try_check_tools(r, rack) : r->err.code;
-	if (rc == 0 && (rc = make_folder(r, rack)) == 0) {
-		cli_note("Making %d node%s from %s in %s", rack->node_count,
-			 rack->node_count > 1 ? "s" : "", image, rack->dir);
-		if ((rc = fill_folder(r, rack, image, common)) != 0)
-			pk_ignore(wipe(rack, &PK_ERR_INIT), "the first failure is told");
-	}
+	if (common == NULL || try_check_tools(r, rack) != 0 || make_folder(r, rack) != 0)
+		return r->err.code;
+	cli_note("Making %d node%s from %s in %s", rack->node_count,
+		 rack->node_count > 1 ? "s" : "", image, rack->dir);
+	int rc = fill_folder(r, rack, image, common);
+	if (rc != 0)
+		pk_ignore(wipe(rack, &PK_ERR_INIT), "the first failure is told");
 	return rc;
 }
 
@@ -327,15 +313,12 @@ static int log_in(struct remote *r, const struct try_rack *rack)
 		json_object_set_new(
 			forwards, text,
 			json_sprintf("127.0.0.1:%u", try_host_port(rack, node, TRY_PORT_API)));
-		snprintf(text, sizeof(text), "127.0.0.1:%u",
-			 try_host_port(rack, node, TRY_PORT_GATEWAY));
 		if (node == 1 || (node <= 3 && rack->node_count >= 3))
-			pk_strs_add(&gateways, pk_bytes_str(text));
+			strs_printf(&gateways, "127.0.0.1:%u",
+				    try_host_port(rack, node, TRY_PORT_GATEWAY));
 	}
 	int rc = secrets_set_forwards(r, forwards);
-	if (rc == 0)
-		rc = secure_folder_use_gateways(r, &gateways);
-	return rc;
+	return rc == 0 ? secure_folder_use_gateways(r, &gateways) : rc;
 }
 
 /* Each request costs a booting node a TLS handshake, so the pause is longer than that of other commands. */
@@ -448,8 +431,7 @@ static int stop_cluster(struct remote *r, struct try_rack *rack)
 	try_stop_all(r, rack);
 	if (!r->cli->set.try_wipe) {
 		cli_say("The nodes are off. Their disks stay in %s, and paddock image try boots "
-			"them "
-			"again.",
+			"them again.",
 			rack->dir);
 		return 0;
 	}

@@ -45,15 +45,13 @@ bool machine_find_path(const char *pattern, struct pk_buf *out)
 char *machine_archive_installer(void)
 {
 	pk_text_auto_t *self = realpath("/proc/self/exe", NULL);
-	char *top = self != NULL ? dirname(dirname(self)) : NULL;
-	char *installer = pk_asprintf("%s/install", top != NULL ? top : "");
-	pk_text_auto_t *mark = pk_asprintf("%s/lib/paddock/set-up-system", top != NULL ? top : "");
+	const char *top = self != NULL ? dirname(dirname(self)) : "";
+	pk_text_auto_t *installer = pk_asprintf("%s/install", top);
+	pk_text_auto_t *mark = pk_asprintf("%s/lib/paddock/set-up-system", top);
 
-	if (!exists(installer) || !exists(mark) || exists("/usr/bin/paddock-node")) {
-		free(installer);
-		installer = NULL;
-	}
-	return installer;
+	if (!exists(installer) || !exists(mark) || exists("/usr/bin/paddock-node"))
+		return NULL;
+	return pk_strdup(installer);
 }
 
 static bool can_have_units(void)
@@ -167,10 +165,10 @@ static int refuse_addresses(struct remote *r, const char *cause, const struct pk
 
 	for (size_t i = 0; i < choices->count; i++)
 		pk_buf_printf(&list, "%s%s", i > 0 ? ", " : "", choices->items[i]);
-	pk_err_set(&r->err, PK_EINVAL,
-		   "%s; give --address with the one by which the other machines reach it: %s",
-		   cause, pk_buf_str(&list));
-	return PK_EINVAL;
+	return pk_err_set(
+		&r->err, PK_EINVAL,
+		"%s; give --address with the one by which the other machines reach it: %s", cause,
+		pk_buf_str(&list));
 }
 
 static int choose_address(struct remote *r, json_t *seed, const char *peer)
@@ -179,24 +177,23 @@ static int choose_address(struct remote *r, json_t *seed, const char *peer)
 	pk_strs_auto_t found = given != NULL  ? own_addresses(true)
 			       : peer != NULL ? address_towards(peer)
 					      : own_addresses(false);
-	int rc = 0;
 
 	if (given != NULL && !pk_strs_has(&found, given))
-		rc = refuse_addresses(r, "the address is not an IPv4 address of this machine",
-				      &found);
-	else if (given == NULL && found.count > 1)
-		rc = refuse_addresses(r, "this machine has several addresses", &found);
-	else if (found.count == 0 && peer != NULL)
-		rc = pk_err_set(&r->err, PK_ETIMEDOUT,
-				"%s is an unknown name, or this machine has no IPv4 route to it",
-				peer);
-	else if (found.count == 0)
-		rc = pk_err_set(&r->err, PK_ESTATE,
-				"this machine has no IPv4 address but loopback; with --address "
-				"127.0.0.1 you get a cluster that no other machine can join");
-	else if (given == NULL)
-		rc = seed_set(seed, "address", found.items[0], SEED_NEW, &r->err);
-	return rc;
+		return refuse_addresses(r, "the address is not an IPv4 address of this machine",
+					&found);
+	if (given != NULL)
+		return 0;
+	if (found.count > 1)
+		return refuse_addresses(r, "this machine has several addresses", &found);
+	if (found.count == 1)
+		return seed_set(seed, "address", found.items[0], SEED_NEW, &r->err);
+	if (peer != NULL)
+		return pk_err_set(&r->err, PK_ETIMEDOUT,
+				  "%s is an unknown name, or this machine has no IPv4 route to it",
+				  peer);
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "this machine has no IPv4 address but loopback; with --address "
+			  "127.0.0.1 you get a cluster that no other machine can join");
 }
 
 /* People type the name that `hostname -f` prints, so the gateway's certificate needs it. */
@@ -328,8 +325,7 @@ static size_t check_hand_written(void)
 	}
 	if (found > 0)
 		cli_note("  Paddock does not overwrite them. To begin anew, disable those daemons, "
-			 "and "
-			 "move their files and data away.");
+			 "and move their files and data away.");
 	return found;
 }
 

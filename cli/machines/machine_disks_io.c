@@ -38,8 +38,7 @@ bool machine_note_old_data(const struct remote *r)
 			 pk_buf_str(&path));
 	if (owner != NULL || count > 0)
 		cli_note("  To take its former place in its cluster with that data, run paddock "
-			 "cluster join "
-			 "with --keep-volumes.");
+			 "cluster join with --keep-volumes.");
 	cli_note("  To begin anew, move the files in " PACKAGED_AGENT_DIR " and " PACKAGED_STORE_DIR
 		 " away.");
 	return true;

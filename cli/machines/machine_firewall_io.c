@@ -90,13 +90,13 @@ void machine_note_network(void)
 			continue;
 		if (has_entry(f->our_file)) {
 			cli_note("%s is active, and has Paddock's rules.", f->name);
-			note_own_ports(f);
-			continue;
+		} else {
+			cli_note("%s is active without Paddock's rules, so it cuts off other "
+				 "machines and containers. Run this with the network of your "
+				 "machines:",
+				 f->name);
+			cli_note("  sudo paddock cluster firewall 10.0.0.0/24 | sudo sh");
 		}
-		cli_note("%s is active without Paddock's rules, so it cuts off other machines and "
-			 "containers. Run this with the network of your machines:",
-			 f->name);
-		cli_note("  sudo paddock cluster firewall 10.0.0.0/24 | sudo sh");
 		note_own_ports(f);
 	}
 	if (has_entry(RUNNING("systemd-resolved")))

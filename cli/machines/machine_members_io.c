@@ -3,9 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/file.h"
 #include "base/mem.h"
-#include "base/text.h"
+#include "base/system/process.h"
 #include "cli/local/local_io.h"
 #include "cli/machines/image_io.h"
 #include "cli/machines/machine_io.h"
@@ -84,25 +83,24 @@ static int find_controls(struct remote *r, struct pk_strs *hosts)
 static json_t *ask_controls(struct remote *r, const struct pk_strs *hosts, const char *except,
 			    struct node_request q, struct pk_buf *host)
 {
-	pk_buf_auto_t text = PK_BUF_INIT;
-	json_t *answer = NULL;
 	struct pk_err refusal = PK_ERR_INIT; /* it says more than the silence of a later host */
-	int rc = pk_err_set(&r->err, PK_ETIMEDOUT, "no other control machine is known");
 
-	for (size_t i = 0; i < hosts->count && (rc == PK_ETIMEDOUT || rc == PK_ENOENT); i++) {
+	pk_err_set(&r->err, PK_ETIMEDOUT, "no other control machine is known");
+	for (size_t i = 0; i < hosts->count; i++) {
 		if (strcmp(hosts->items[i], except) == 0)
 			continue;
-		rc = node_ask(r, hosts->items[i], q, &text);
-		if (rc != 0 && r->status == 503)
-			refusal = r->err;
-		if (rc == 0 && host != NULL)
+		json_t *answer = node_ask_json(r, hosts->items[i], q);
+
+		if (answer != NULL && host != NULL)
 			pk_buf_add_str(host, hosts->items[i]);
+		if (answer != NULL || (r->err.code != PK_ETIMEDOUT && r->err.code != PK_ENOENT))
+			return answer;
+		if (r->status == 503)
+			refusal = r->err;
 	}
-	if (rc == PK_ETIMEDOUT && refusal.code != 0)
+	if (r->err.code == PK_ETIMEDOUT && refusal.code != 0)
 		r->err = refusal;
-	if (rc == 0)
-		answer = value_parse(pk_buf_bytes(&text), &r->err);
-	return answer;
+	return NULL;
 }
 
 static json_t *ask_as_admin(struct remote *r, struct node_request q, struct pk_buf *host)
@@ -139,13 +137,14 @@ int cmd_cluster_token(struct remote *r)
 	if (seed_set(trial, "role", role, SEED_NEW, &r->err) != 0)
 		return r->err.code;
 	pk_text_auto_t *token = machine_token(r, role, set->token_life_ms, &address);
-	int rc = token != NULL ? CLI_OK : r->err.code;
-	if (token != NULL && set->json) {
+	if (token == NULL)
+		return r->err.code;
+	if (set->json) {
 		doc_print_line(json_pack("{ss ss ss}", "token", token, "address",
 					 pk_buf_str(&address), "role", role));
-	} else if (token != NULL && set->token_only) {
+	} else if (set->token_only) {
 		cli_say("%s", token);
-	} else if (token != NULL) {
+	} else {
 		json_auto_t *own = strcmp(role, "control") == 0 ? machine_seed(r) : NULL;
 
 		cli_note("For the next %s, this adds a machine with the role %s:",
@@ -153,7 +152,7 @@ int cmd_cluster_token(struct remote *r)
 		cli_say("sudo paddock cluster join %s%s --token %s", pk_buf_str(&address),
 			machine_is_store_only(own) ? " --store-only" : "", token);
 	}
-	return rc;
+	return CLI_OK;
 }
 
 static void say_revoked(const json_t *machines)
@@ -189,6 +188,8 @@ int cmd_cluster_revoke(struct remote *r)
 }
 
 /* ---- list ---- */
+
+static const struct node_request list_request = { .target = "/v1/machines" };
 
 static void on_greeted(void *owner, void *machine, const struct outcome *o)
 {
@@ -327,8 +328,7 @@ static void add_unregistered(struct remote *r, json_t *members, json_t *machines
 
 int cmd_cluster_list(struct remote *r)
 {
-	json_auto_t *answer = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" },
-					   NULL);
+	json_auto_t *answer = machine_ask_cluster(r, list_request);
 	size_t count = 0, healthy = 0;
 	const char *id;
 	json_t *machine;
@@ -402,7 +402,7 @@ static json_t *find_machine(struct remote *r, const json_t *answer, const char *
 
 int cmd_cluster_remove(struct remote *r)
 {
-	json_auto_t *all = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" }, NULL);
+	json_auto_t *all = machine_ask_cluster(r, list_request);
 	json_t *machine = all != NULL ? find_machine(r, all, r->cli->args.items[0]) : NULL, *host;
 	pk_strs_auto_t controls = PK_STRS_INIT;
 	const char *number;
@@ -448,14 +448,10 @@ static bool await_removal(struct remote *r)
 /* Returns the owned claim of node/members/holder_io.h for a machine that has its address. */
 static json_t *claim_new(void)
 {
-	pk_buf_auto_t boot_id = PK_BUF_INIT;
+	char boot_id[PK_BOOT_ID_BYTES];
 
-	pk_ignore(pk_file_read("/proc/sys/kernel/random/boot_id", SEED_BYTES_MAX, &boot_id,
-			       &PK_ERR_INIT),
-		  "only a request from another address needs it");
-	boot_id.len = pk_text_line(pk_buf_bytes(&boot_id)).len;
-
-	return json_pack("{s:o}", "claim", value_string(pk_buf_str(&boot_id)));
+	pk_ignore(pk_boot_id(boot_id), "only a request from another address needs it");
+	return json_pack("{s:o}", "claim", value_string(boot_id));
 }
 
 /* Sets *is_refused if another control machine has answered, and said why this one must stay. */
@@ -469,15 +465,14 @@ static int ask_to_leave(struct remote *r, const json_t *seed, bool *is_refused)
 	machine_members(&members);
 	if (members.count == 0)
 		members = seed_list(seed, seed_text(seed, "join") != NULL ? "join" : "members");
-	bool is_last = members.count == 1 && value_is(seed, "address", members.items[0]);
-	json_auto_t *answer = !is_last && use_identity(r, MACHINE_NODE_DIR) == 0
-				      ? ask_controls(r, &members, value_str(seed, "address"), q,
-						     NULL)
-				      : NULL;
-	if (is_last)
+	if (members.count == 1 && value_is(seed, "address", members.items[0]))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "this is the only control machine, so the cluster would end with "
 				  "all its data");
+	json_auto_t *answer = use_identity(r, MACHINE_NODE_DIR) == 0
+				      ? ask_controls(r, &members, value_str(seed, "address"), q,
+						     NULL)
+				      : NULL;
 	*is_refused = answer == NULL && r->err.code == PK_ESTATE;
 	if (answer != NULL && seed_runs(seed, "store"))
 		machine_say_quorum((size_t)value_int(answer, "controls"));
@@ -533,8 +528,7 @@ static int leave_cluster(struct remote *r)
 			return pk_err_set(&r->err, why.code,
 					  "%s; --force erases this machine all the same", why.text);
 		cli_note("Going on, although %s. If other control machines remain, run paddock "
-			 "cluster "
-			 "remove %s on one of them.",
+			 "cluster remove %s on one of them.",
 			 why.text, seed_text(seed, "name"));
 	}
 	return machine_mark(r, PACKAGED_LEFT);

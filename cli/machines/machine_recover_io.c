@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/text.h"
+#include "cli/machines/image_io.h"
 #include "cli/machines/machine_io.h"
 #include "cli/machines/node_io.h"
 
@@ -40,8 +40,6 @@ static void explain(const json_t *plan)
 
 static int confirm(struct remote *r)
 {
-	char line[2 * sizeof(CONFIRMATION)];
-
 	if (r->cli->set.others_are_off)
 		return 0;
 	if (!isatty(STDIN_FILENO))
@@ -50,10 +48,8 @@ static int confirm(struct remote *r)
 				  "switched off, and not only cut off");
 	cli_note("Machines that are only cut off would go on as a second cluster. Switch them off, "
 		 "and type \"" CONFIRMATION "\":");
-	if (fgets(line, sizeof(line), stdin) == NULL ||
-	    !pk_bytes_is(pk_text_trim(pk_bytes_str(line)), CONFIRMATION))
+	if (!image_user_types(r, CONFIRMATION))
 		return pk_err_set(&r->err, PK_ESTATE, "not confirmed; nothing was changed");
-	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
 	return 0;
 }
 

@@ -27,11 +27,10 @@
 json_t *machine_seed(struct remote *r)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
-	json_t *seed = NULL;
 
-	if (pk_file_read(PACKAGED_SEED, SEED_BYTES_MAX, &text, &r->err) == 0)
-		seed = seed_parse(pk_buf_bytes(&text), SEED_SAVED, &r->err);
-	return seed;
+	if (pk_file_read(PACKAGED_SEED, SEED_BYTES_MAX, &text, &r->err) != 0)
+		return NULL;
+	return seed_parse(pk_buf_bytes(&text), SEED_SAVED, &r->err);
 }
 
 int machine_mark(struct remote *r, const char *path)
@@ -99,23 +98,16 @@ bool machine_is_store_only(const json_t *seed)
 /* Reads the options, and the arguments KEY=VALUE from `first` on. */
 static int read_wishes(struct remote *r, size_t first, json_t *seed)
 {
-	static const char *const own[] = { "members",      "join",          "security",
-					   "number",       "token",         "tls.ca",
-					   "tls.identity", "tls.authority", "admin.password",
-					   "cluster.key",  "cluster.id" };
+	static const char own[] = "members join security number token tls.ca tls.identity "
+				  "tls.authority admin.password cluster.key cluster.id";
 	const struct cli *c = r->cli;
 	pk_buf_auto_t lines = PK_BUF_INIT;
-	int rc = 0;
 
-	for (size_t i = first; rc == 0 && i < c->args.count; i++)
-		rc = image_seed_line(r, c->args.items[i], &lines);
-	if (rc == 0)
-		rc = seed_read(seed, pk_buf_bytes(&lines), SEED_NEW, &r->err);
-	for (size_t i = 0; rc == 0 && i < PK_COUNT(own); i++)
-		if (json_object_get(seed, own[i]) != NULL)
-			rc = pk_err_set(&r->err, PK_EINVAL, "%s is set by this command itself",
-					own[i]);
-	if (rc != 0 || set_option(r, seed, "name", c->set.machine_name) != 0 ||
+	if (image_seed_lines(r, first, &lines) != 0 ||
+	    seed_read(seed, pk_buf_bytes(&lines), SEED_NEW, &r->err) != 0 ||
+	    image_refuse_keys(r, seed, own) != 0)
+		return r->err.code;
+	if (set_option(r, seed, "name", c->set.machine_name) != 0 ||
 	    set_option(r, seed, "address", c->set.machine_address) != 0 ||
 	    set_option(r, seed, "role", c->set.machine_role) != 0 ||
 	    (c->set.founders_store_only && wish_store_only(r, seed) != 0) ||
@@ -165,10 +157,9 @@ static int save_seed(struct remote *r, const json_t *seed)
 	if (chown(PACKAGED_HOME, 0, 0) != 0 || chmod(PACKAGED_HOME, 0755) != 0)
 		return pk_err_sys(&r->err, errno, "give " PACKAGED_HOME " to root");
 	seed_format(seed, false, &text);
-	int rc = pk_dir_make(PACKAGED_NODE_DIR, 0700, &r->err);
-	if (rc == 0)
-		rc = pk_file_replace(PACKAGED_SEED, pk_buf_bytes(&text), 0600, true, &r->err);
-	return rc;
+	if (pk_dir_make(PACKAGED_NODE_DIR, 0700, &r->err) != 0)
+		return r->err.code;
+	return pk_file_replace(PACKAGED_SEED, pk_buf_bytes(&text), 0600, true, &r->err);
 }
 
 /* ---- starting ---- */
@@ -232,25 +223,17 @@ static int await_other_daemons(struct remote *r)
 	return rc;
 }
 
-static int install_from_archive(struct remote *r)
-{
-	pk_text_auto_t *installer = machine_archive_installer();
-	const char *const argv[] = { installer, NULL };
-	int rc = installer != NULL
-			 ? image_tool(r, "the archive", (struct net_proc_opts){ .argv = argv })
-			 : 0;
-
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "install the archive in /usr/local");
-}
-
 static int start_node(struct remote *r, const json_t *seed)
 {
 	const char *const argv[] = {
 		"systemctl", "enable", "--quiet", "--now", "paddock-node", NULL
 	};
+	pk_text_auto_t *installer = machine_archive_installer();
+	const char *const install[] = { installer, NULL };
 
-	if (install_from_archive(r) != 0)
-		return r->err.code;
+	if (installer != NULL &&
+	    image_tool(r, "the archive", (struct net_proc_opts){ .argv = install }) != 0)
+		return pk_err_wrap(&r->err, "install the archive in /usr/local");
 	machine_note_network();
 	cli_note("Starting %s at %s, with the role %s.", seed_text(seed, "name"),
 		 seed_text(seed, "address"), seed_text(seed, "role"));
@@ -340,20 +323,18 @@ static int finish_init(struct remote *r, const json_t *seed)
 	bool is_new = access(PACKAGED_FOUNDED, F_OK) != 0;
 	pk_text_auto_t *token = machine_token(r, machine_is_store_only(seed) ? "control" : "both",
 					      FIRST_TOKEN_LIFE_MS, &asked);
-	int rc = token != NULL ? 0 : r->err.code;
 
-	if (rc == 0 && is_new)
-		rc = trust_random(TRUST_CODE_GROUPS, &password, &r->err);
-	if (rc == 0 && is_new)
-		rc = set_password(r, pk_buf_str(&password));
-	if (rc == 0)
-		say_founded(r, seed, is_new ? pk_buf_str(&password) : NULL, token);
-	if (rc == 0 && (fflush(stdout) != 0 || ferror(stdout)))
-		rc = pk_err_set(&r->err, PK_EIO,
-				"the cluster runs, but the output was not written; run this again");
-	if (rc == 0 && is_new)
-		rc = machine_mark(r, PACKAGED_FOUNDED);
-	return rc;
+	if (token == NULL)
+		return r->err.code;
+	if (is_new && (trust_random(TRUST_CODE_GROUPS, &password, &r->err) != 0 ||
+		       set_password(r, pk_buf_str(&password)) != 0))
+		return r->err.code;
+	say_founded(r, seed, is_new ? pk_buf_str(&password) : NULL, token);
+	if (fflush(stdout) != 0 || ferror(stdout))
+		return pk_err_set(
+			&r->err, PK_EIO,
+			"the cluster runs, but the output was not written; run this again");
+	return is_new ? machine_mark(r, PACKAGED_FOUNDED) : 0;
 }
 
 static bool has_registered(struct remote *r)

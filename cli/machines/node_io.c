@@ -63,8 +63,8 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 		pk_buf_add_bytes(x->out, a->body);
 }
 
-int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request q,
-		  struct pk_buf *out)
+static int ask_peer(struct remote *r, const struct peer *peer, struct node_request q,
+		    struct pk_buf *out)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_done, .on_drain = send_more };
 	struct exchange x = { .remote = r,
@@ -108,30 +108,21 @@ int node_ask(struct remote *r, const char *node, struct node_request q, struct p
 
 	if ((r->tls == NULL && secrets_login(r) != 0) || node_find(r, node, &peer) != 0)
 		return r->err.code;
-	return node_ask_peer(r, &peer, q, out) == 0 ? 0 : pk_err_wrap(&r->err, "%s", node);
-}
-
-/* Releases the text. */
-static json_t *parse_answer(struct remote *r, int rc, struct pk_buf *text)
-{
-	json_t *answer = rc == 0 ? value_parse(pk_buf_bytes(text), &r->err) : NULL;
-
-	pk_buf_release(text);
-	return answer;
+	return ask_peer(r, &peer, q, out) == 0 ? 0 : pk_err_wrap(&r->err, "%s", node);
 }
 
 json_t *node_ask_json(struct remote *r, const char *node, struct node_request q)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
-	return parse_answer(r, node_ask(r, node, q, &text), &text);
+	return node_ask(r, node, q, &text) == 0 ? value_parse(pk_buf_bytes(&text), &r->err) : NULL;
 }
 
 json_t *node_ask_peer_json(struct remote *r, const struct peer *peer, struct node_request q)
 {
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
-	return parse_answer(r, node_ask_peer(r, peer, q, &text), &text);
+	return ask_peer(r, peer, q, &text) == 0 ? value_parse(pk_buf_bytes(&text), &r->err) : NULL;
 }
 
 json_t *node_status(struct remote *r, const char *node)
@@ -193,9 +184,7 @@ static void add_row(struct table *t, const json_t *status)
 /* The other slot stays empty from the failure of its version until the next update. */
 static void note_fallback(const json_t *status)
 {
-	size_t count = value_count(status, "slot.bad");
-	const char *last = json_string_value(
-		json_array_get(value_at(status, "slot.bad"), count - 1));
+	const char *last = json_string_value(doc_last(value_at(status, "slot.bad")));
 
 	if (last != NULL && value_at(status, "slot.other") == NULL)
 		cli_note("%s went back to %s, because %s failed or was damaged. paddock node "
@@ -254,12 +243,13 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 	if (!r->cli->set.json && answered > 0)
 		cli_print(&text, false);
 	fflush(stdout);
-	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++) {
-		node_settings_note(json_array_get(statuses, i));
-		note_fallback(json_array_get(statuses, i));
-	}
-	if (!r->cli->set.json)
+	if (!r->cli->set.json) {
+		DOC_EACH (status, statuses) {
+			node_settings_note(status.at);
+			note_fallback(status.at);
+		}
 		note_watchdogs(statuses);
+	}
 	if (answered == 0)
 		return r->err.code;
 	return healthy == nodes->count ? CLI_OK : CLI_FAILED;
@@ -270,9 +260,7 @@ int cmd_node_status(struct remote *r)
 	pk_strs_auto_t nodes = PK_STRS_INIT;
 	int rc = node_names(r, 0, &nodes);
 
-	if (rc == 0)
-		rc = show_statuses(r, &nodes);
-	return rc;
+	return rc == 0 ? show_statuses(r, &nodes) : rc;
 }
 
 int node_ask_and_print(struct remote *r, struct node_request q)
@@ -357,12 +345,11 @@ int cmd_node_support(struct remote *r)
 
 	if (lstat(path, &old) == 0 && !S_ISREG(old.st_mode))
 		return pk_err_set(&r->err, PK_EINVAL, "%s is no plain file", path);
-	int rc = node_ask(r, r->cli->args.items[0], q, &bundle);
-	if (rc == 0)
-		rc = pk_file_replace(path, pk_buf_bytes(&bundle), 0600, false, &r->err);
-	if (rc == 0)
-		cli_say("%s is written; zless reads it", path);
-	return rc;
+	if (node_ask(r, r->cli->args.items[0], q, &bundle) != 0 ||
+	    pk_file_replace(path, pk_buf_bytes(&bundle), 0600, false, &r->err) != 0)
+		return r->err.code;
+	cli_say("%s is written; zless reads it", path);
+	return 0;
 }
 
 int cmd_node_adopt(struct remote *r)
@@ -370,10 +357,9 @@ int cmd_node_adopt(struct remote *r)
 	pk_buf_auto_t seed = PK_BUF_INIT;
 
 	r->tls = trust_code_tls(r->cli->set.code != NULL ? r->cli->set.code : "", &r->err);
-	int rc = r->tls != NULL ? image_read_seed(r, r->cli->args.items[1], &seed) : r->err.code;
-	if (rc == 0)
-		rc = node_ask_and_print(r, (struct node_request){ .method = "POST",
-								  .target = "/v1/seed",
-								  .body = pk_buf_bytes(&seed) });
-	return rc;
+	if (r->tls == NULL || image_read_seed(r, r->cli->args.items[1], &seed) != 0)
+		return r->err.code;
+	return node_ask_and_print(r, (struct node_request){ .method = "POST",
+							    .target = "/v1/seed",
+							    .body = pk_buf_bytes(&seed) });
 }

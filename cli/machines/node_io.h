@@ -20,11 +20,9 @@ struct node_request {
 /* Sends the request, and appends the answer to *out, which may be NULL. */
 PK_CHECKED int node_ask(struct remote *r, const char *node, struct node_request q,
 			struct pk_buf *out);
-/* Does the same at a known address. r->tls must be set, and the error does not name the node. */
-PK_CHECKED int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request q,
-			     struct pk_buf *out);
-/* These two do the same, and return the JSON of the answer, owned; or NULL with r->err. */
+/* Does the same, and returns the JSON of the answer, owned; or NULL with r->err. */
 json_t *node_ask_json(struct remote *r, const char *node, struct node_request q);
+/* Does that at a known address. r->tls must be set, and the error does not name the node. */
 json_t *node_ask_peer_json(struct remote *r, const struct peer *peer, struct node_request q);
 /* Asks the node that is the command's first argument, and prints the answer. */
 PK_CHECKED int node_ask_and_print(struct remote *r, struct node_request q);

@@ -92,9 +92,7 @@ static int poll_journal(struct remote *r, const char *unit, int lines, struct pk
 	const struct node_request q = { .target = pk_buf_str(&target),
 					.timeout_ms = NODE_TOOLS_MS };
 	int rc = node_ask(r, r->cli->args.items[0], q, &answer);
-	if (rc == 0)
-		rc = (int)take_entries(pk_buf_str(&answer), lines == 0, cursor);
-	return rc;
+	return rc == 0 ? (int)take_entries(pk_buf_str(&answer), lines == 0, cursor) : rc;
 }
 
 /* Ends only with an error, or when the output is closed. */

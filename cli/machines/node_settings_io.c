@@ -94,19 +94,6 @@ int node_settings_send(struct remote *r, const char *node, struct pk_bytes lines
 	return rc;
 }
 
-static int send_changes(struct remote *r)
-{
-	const struct pk_strs *args = &r->cli->args;
-	pk_buf_auto_t lines = PK_BUF_INIT;
-	int rc = 0;
-
-	for (size_t i = 1; rc == 0 && i < args->count; i++)
-		rc = image_seed_line(r, args->items[i], &lines);
-	if (rc == 0)
-		rc = node_settings_send(r, args->items[0], pk_buf_bytes(&lines));
-	return rc;
-}
-
 static void tell_of_boot(const char *node, const json_t *status)
 {
 	if (value_flag(status, "packaged"))
@@ -125,10 +112,12 @@ static void tell_of_boot(const char *node, const json_t *status)
 int cmd_node_settings(struct remote *r)
 {
 	const char *node = r->cli->args.items[0];
+	pk_buf_auto_t lines = PK_BUF_INIT;
 
 	if (r->cli->args.count == 1)
 		return node_ask_and_print(r, (struct node_request){ .target = "/v1/settings" });
-	if (send_changes(r) != 0)
+	if (image_seed_lines(r, 1, &lines) != 0 ||
+	    node_settings_send(r, node, pk_buf_bytes(&lines)) != 0)
 		return r->err.code;
 	json_auto_t *status = node_status(r, node);
 	if (status == NULL) {
@@ -163,8 +152,7 @@ int cmd_node_reboot(struct remote *r)
 	if (!value_flag(before, "settings.needs_administrator"))
 		return 0;
 	cli_say("The node keeps its new network settings only if a command of paddock node reaches "
-		"it "
-		"after the boot.");
+		"it after the boot.");
 	fflush(stdout);
 	return r->cli->set.no_wait ? 0 : await_verdict(r, node, value_str(before, "boot_id"));
 }

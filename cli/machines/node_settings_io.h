@@ -10,7 +10,6 @@
  * boot. `status` is the answer of GET /v1/status. */
 void node_settings_note(const json_t *status);
 
-struct remote;
 /* Sends lines of KEY=VALUE to a node, and prints its warnings. It does not wait for their trial. */
 PK_CHECKED int node_settings_send(struct remote *r, const char *node, struct pk_bytes lines);
 

@@ -99,22 +99,20 @@ static int judge(struct update *u, const char *node, const char *old_boot_id)
 {
 	struct pk_err *err = &u->remote->err;
 	json_auto_t *status = node_status(u->remote, node);
-	int rc = 0;
 
 	if (value_at(status, "slot") == NULL || value_is(status, "boot_id", old_boot_id))
-		rc = pk_err_set(err, PK_EAGAIN, "%s is not back from its reboot", node);
-	else if (!value_is(status, "slot.version", u->version))
-		rc = pk_err_set(
+		return pk_err_set(err, PK_EAGAIN, "%s is not back from its reboot", node);
+	if (!value_is(status, "slot.version", u->version))
+		return pk_err_set(
 			err, PK_ESTATE,
 			"%s went back to %s: %s failed; see paddock node logs %s paddock-node",
 			node, value_str(status, "slot.version"), u->version, node);
-	else if (!value_is(status, "slot.state", "good"))
-		rc = pk_err_set(err, PK_EAGAIN, "%s has %s on trial; %s", node, u->version,
-				value_flag(status, "healthy") ? "healthy"
-							      : value_str(status, "problem"));
-	else
-		recovery_key_save(u->remote, node, status);
-	return rc;
+	if (!value_is(status, "slot.state", "good"))
+		return pk_err_set(err, PK_EAGAIN, "%s has %s on trial; %s", node, u->version,
+				  value_flag(status, "healthy") ? "healthy"
+								: value_str(status, "problem"));
+	recovery_key_save(u->remote, node, status);
+	return 0;
 }
 
 static int await_verdict(struct update *u, const char *node, const char *old_boot_id)
@@ -152,17 +150,12 @@ static int check_bundle(struct update *u, const char *node, const json_t *status
 static int update_alone(struct update *u, const char *node)
 {
 	json_auto_t *before = node_status(u->remote, node);
-	int rc;
 
 	if (before == NULL || check_bundle(u, node, before) != 0)
-		rc = u->remote->err.code;
-	else if (value_is(before, "slot.version", u->version))
-		rc = u->remote->cli->set.no_wait ? 0 : await_verdict(u, node, "");
-	else if (install(u, node) != 0)
-		rc = u->remote->err.code;
-	else
-		rc = reboot_into(u, node, before);
-	return rc;
+		return u->remote->err.code;
+	if (value_is(before, "slot.version", u->version))
+		return u->remote->cli->set.no_wait ? 0 : await_verdict(u, node, "");
+	return install(u, node) == 0 ? reboot_into(u, node, before) : u->remote->err.code;
 }
 
 int cmd_node_update(struct remote *r)
@@ -239,8 +232,7 @@ static int check_quorum(struct update *u)
 			return pk_err_set(
 				&u->remote->err, PK_ESTATE,
 				"without %s, the named nodes are not a majority of the store: name "
-				"all "
-				"control machines, or accept a pause with paddock node update",
+				"all control machines, or accept a pause with paddock node update",
 				u->nodes.items[node.index]);
 	return 0;
 }
@@ -299,30 +291,22 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 	return rc;
 }
 
-/* Sets *services to an owned document as in framework/placement/availability.h. */
-static int read_apps(struct update *u, size_t index, json_t **services)
-{
-	json_auto_t *preview = NULL;
-
-	if (ask_drain(u, u->nodes.items[index], NULL, &preview) != 0)
-		return u->remote->err.code;
-	*services = json_incref(value_at(preview, "services"));
-	return *services != NULL ? 0
-				 : pk_err_set(&u->remote->err, PK_ESTATE,
-					      "no scheduler tells which apps are healthy");
-}
-
+/* `before` is a document as in framework/placement/availability.h. */
 static int check_apps(struct update *u, size_t index, json_t *before)
 {
-	json_auto_t *baseline = availability_baseline(before);
+	json_auto_t *baseline = availability_baseline(before), *preview = NULL;
 	pk_buf_auto_t losses = PK_BUF_INIT;
-	json_auto_t *services = NULL;
-	int rc = read_apps(u, index, &services);
+	struct pk_err *err = &u->remote->err;
 
-	if (rc == 0 && (availability_losses(baseline, services, true, &losses) > 0 ||
-			availability_not_back(before, services, &losses) > 0))
-		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
-	return rc;
+	if (ask_drain(u, u->nodes.items[index], NULL, &preview) != 0)
+		return err->code;
+	json_t *services = value_at(preview, "services");
+	if (services == NULL)
+		return pk_err_set(err, PK_ESTATE, "no scheduler tells which apps are healthy");
+	if (availability_losses(baseline, services, true, &losses) > 0 ||
+	    availability_not_back(before, services, &losses) > 0)
+		return pk_err_set(err, PK_ESTATE, "%s", pk_buf_str(&losses));
+	return 0;
 }
 
 /* The next node may have the only other instance of an app, so each app must first be as healthy as it was. */

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/system/program_path.h"
 #include "cli/local/cluster_make_io.h"
+#include "cli/local/strs.h"
 #include "cli/machines/node_io.h"
 #include "net/proc.h"
 #include "seed/trust_io.h"
@@ -61,12 +62,11 @@ static const char *find_ovmf(void)
 
 int try_check_tools(struct remote *r, const struct try_rack *rack)
 {
-	char *qemu;
+	pk_text_auto_t *qemu = NULL;
 
 	if (pk_program_find(QEMU, &qemu, &r->err) != 0)
 		return pk_err_wrap(&r->err,
 				   "this needs QEMU 7.2 or later (package qemu-system-x86)");
-	free(qemu);
 	if (rack->is_uefi && find_ovmf() == NULL)
 		return pk_err_set(
 			&r->err, PK_ENOENT,
@@ -75,44 +75,27 @@ int try_check_tools(struct remote *r, const struct try_rack *rack)
 	return 0;
 }
 
-static void PK_PRINTF(3, 4)
-	add_option(struct pk_strs *words, const char *name, const char *fmt, ...)
+/* The options are split at blanks. Their paths are relative, so the folder's name needs no quoting and may be long. */
+static int spawn(struct remote *r, struct try_rack *rack, int index, struct pk_buf *options)
 {
-	pk_buf_auto_t value = PK_BUF_INIT;
-	va_list args;
-
-	va_start(args, fmt);
-	pk_buf_vprintf(&value, fmt, args);
-	va_end(args);
-	pk_strs_add(words, pk_bytes_str(name));
-	pk_strs_add(words, pk_buf_bytes(&value));
-}
-
-/* Takes the options. Their paths are relative, so the folder's name needs no quoting and may be long. */
-static int spawn(struct remote *r, struct try_rack *rack, int index, struct pk_strs *options)
-{
-	static const char *const common[] = { QEMU, "-nodefaults", "-no-user-config", "-display",
-					      "none" };
-	const char **argv = pk_alloc((PK_COUNT(common) + options->count + 1) * sizeof(*argv));
+	pk_text_auto_t *line = pk_asprintf(QEMU " -nodefaults -no-user-config -display none%s",
+					   pk_buf_str(options));
+	pk_strs_auto_t words = pk_strs_split(line, " ");
 	pk_text_auto_t *log = try_path(rack, index, "qemu.log");
 
-	memcpy(argv, common, sizeof(common));
-	memcpy(argv + PK_COUNT(common), options->items, options->count * sizeof(*argv));
 	pk_ignore(unlink(log), "there may be none from an earlier start");
-	const struct net_proc_opts opts = { .argv = argv,
+	const struct net_proc_opts opts = { .argv = strs_argv(&words),
 					    .cwd = rack->dir,
 					    .stdout_file = log,
 					    .stderr_file = log,
 					    .detached = true };
 	struct net_proc *proc = net_proc_spawn(r->loop, &opts, NULL, NULL, &r->err);
-	if (proc != NULL)
-		pk_ignore(proc_id_of(net_proc_pid(proc), &rack->processes[index], &PK_ERR_INIT),
-			  "try_check_running tells why it has ended");
-	int rc = proc != NULL ? 0 : r->err.code;
+	if (proc == NULL)
+		return r->err.code;
+	pk_ignore(proc_id_of(net_proc_pid(proc), &rack->processes[index], &PK_ERR_INIT),
+		  "try_check_running tells why it has ended");
 	net_proc_free(proc);
-	pk_strs_release(options);
-	free(argv);
-	return rc;
+	return 0;
 }
 
 static int refuse_ended(struct remote *r, const struct try_rack *rack, int index)
@@ -122,9 +105,8 @@ static int refuse_ended(struct remote *r, const struct try_rack *rack, int index
 
 	pk_ignore(pk_file_read(log, TEXT_BYTES_MAX, &text, &PK_ERR_INIT), "the path is told too");
 	pk_strs_auto_t lines = pk_strs_split(pk_buf_str(&text), "\n");
-	pk_err_set(&r->err, PK_EIO, "QEMU has ended: %s (%s)",
-		   lines.count > 0 ? lines.items[lines.count - 1] : "it says nothing", log);
-	return r->err.code;
+	return pk_err_set(&r->err, PK_EIO, "QEMU has ended: %s (%s)",
+			  lines.count > 0 ? lines.items[lines.count - 1] : "it says nothing", log);
 }
 
 int try_check_running(struct remote *r, const struct try_rack *rack)
@@ -146,16 +128,14 @@ static bool are_ports_free(const struct try_rack *rack)
 
 /* The user network must stay off the hub: it would answer the nodes' packets to each other with resets. */
 static void add_user_network(const struct remote *r, const struct try_rack *rack, int node,
-			     struct pk_strs *options)
+			     struct pk_buf *options)
 {
-	pk_buf_auto_t forwards = PK_BUF_INIT;
-
+	pk_buf_printf(options, " -netdev user,id=host,ipv6=off,restrict=%s",
+		      r->cli->set.offline ? "on" : "off");
 	for (enum try_port kind = 0; kind < TRY_PORT_COUNT; kind++)
-		pk_buf_printf(&forwards, ",hostfwd=tcp:127.0.0.1:%u-" TRY_UPLINK ":%u",
+		pk_buf_printf(options, ",hostfwd=tcp:127.0.0.1:%u-" TRY_UPLINK ":%u",
 			      try_host_port(rack, node, kind), ports[kind].guest);
-	add_option(options, "-netdev", "user,id=host,ipv6=off,restrict=%s%s",
-		   r->cli->set.offline ? "on" : "off", pk_buf_str(&forwards));
-	add_option(options, "-device", "virtio-net-pci,netdev=host,romfile=");
+	pk_buf_add_str(options, " -device virtio-net-pci,netdev=host,romfile=");
 }
 
 static bool has_sockets(const struct try_rack *rack)
@@ -172,22 +152,23 @@ static bool has_sockets(const struct try_rack *rack)
 
 int try_start_switch(struct remote *r, struct try_rack *rack)
 {
-	struct pk_strs options = PK_STRS_INIT;
+	pk_buf_auto_t options = PK_BUF_INIT;
 
 	for (rack->port_shift = 0; !are_ports_free(rack); rack->port_shift += TRY_NODES_MAX + 1)
 		if (rack->port_shift >= PORT_SHIFT_MAX)
 			return pk_err_set(&r->err, PK_EEXIST, "the ports from %u on are all in use",
 					  ports[TRY_PORT_GATEWAY].host);
-	add_option(&options, "-machine", "none");
+	pk_buf_add_str(&options, " -machine none");
 	for (int node = 1; node <= rack->node_count; node++) {
 		pk_text_auto_t *path = try_path(rack, node, "socket");
 
 		pk_ignore(unlink(path), "there may be none from an earlier start");
-		add_option(&options, "-netdev",
-			   "stream,id=cable%d,server=on,addr.type=unix,addr.path=node%d.socket",
-			   node, node);
-		add_option(&options, "-netdev", "hubport,id=port%d,hubid=0,netdev=cable%d", node,
-			   node);
+		pk_buf_printf(&options,
+			      " -netdev "
+			      "stream,id=cable%d,server=on,addr.type=unix,addr.path=node%d.socket",
+			      node, node);
+		pk_buf_printf(&options, " -netdev hubport,id=port%d,hubid=0,netdev=cable%d", node,
+			      node);
 	}
 	if (spawn(r, rack, 0, &options) != 0)
 		return r->err.code;
@@ -204,26 +185,27 @@ int try_start_switch(struct remote *r, struct try_rack *rack)
 
 int try_start_node(struct remote *r, struct try_rack *rack, int node)
 {
-	struct pk_strs options = PK_STRS_INIT;
+	pk_buf_auto_t options = PK_BUF_INIT;
 	bool has_kvm = try_has_kvm();
 
-	add_option(&options, "-name", "node%d", node);
-	add_option(&options, "-machine", "q35,sata=off,accel=%s", has_kvm ? "kvm" : "tcg");
-	add_option(&options, "-cpu", "%s", has_kvm ? "host" : "qemu64,+rdrand");
-	add_option(&options, "-smp", "%d",
-		   sysconf(_SC_NPROCESSORS_ONLN) > 2L * rack->node_count ? 2 : 1);
-	add_option(&options, "-m", "%lldM", (long long)(r->cli->set.try_memory >> 20));
+	pk_buf_printf(&options, " -name node%d", node);
+	pk_buf_printf(&options, " -machine q35,sata=off,accel=%s", has_kvm ? "kvm" : "tcg");
+	pk_buf_printf(&options, " -cpu %s", has_kvm ? "host" : "qemu64,+rdrand");
+	pk_buf_printf(&options, " -smp %d",
+		      sysconf(_SC_NPROCESSORS_ONLN) > 2L * rack->node_count ? 2 : 1);
+	pk_buf_printf(&options, " -m %lldM", (long long)(r->cli->set.try_memory >> 20));
 	if (rack->is_uefi)
-		add_option(&options, "-bios", "%s", find_ovmf());
-	add_option(&options, "-serial", "file:node%d.console", node);
-	add_option(&options, "-fw_cfg", "name=opt/paddock/seed,file=node%d.conf", node);
-	add_option(&options, "-drive", "if=none,id=disk,format=raw,file=node%d.raw", node);
-	add_option(&options, "-device", "virtio-blk-pci,drive=disk,bootindex=1");
-	add_option(&options, "-device", "virtio-rng-pci");
-	add_option(&options, "-netdev", "stream,id=cable,addr.type=unix,addr.path=node%d.socket",
-		   node);
-	add_option(&options, "-device",
-		   "virtio-net-pci,netdev=cable,romfile=,mac=52:54:00:77:00:%02x", node);
+		pk_buf_printf(&options, " -bios %s", find_ovmf());
+	pk_buf_printf(&options, " -serial file:node%d.console", node);
+	pk_buf_printf(&options, " -fw_cfg name=opt/paddock/seed,file=node%d.conf", node);
+	pk_buf_printf(&options, " -drive if=none,id=disk,format=raw,file=node%d.raw", node);
+	pk_buf_add_str(&options, " -device virtio-blk-pci,drive=disk,bootindex=1");
+	pk_buf_add_str(&options, " -device virtio-rng-pci");
+	pk_buf_printf(&options, " -netdev stream,id=cable,addr.type=unix,addr.path=node%d.socket",
+		      node);
+	pk_buf_printf(&options,
+		      " -device virtio-net-pci,netdev=cable,romfile=,mac=52:54:00:77:00:%02x",
+		      node);
 	add_user_network(r, rack, node, &options);
 	return spawn(r, rack, node, &options);
 }
