@@ -1,10 +1,9 @@
 /* Faults through the node API. Only one member is down at a time, and only while all others are healthy. */
-#include <stdio.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/consistency/test_impl.h"
+#include "cli/machines/image_io.h"
 #include "cli/machines/node_io.h"
 
 #define MEMBERS_LEAST 3
@@ -79,7 +78,6 @@ static int confirm(struct remote *r, const json_t *members)
 	const struct cli_settings *set = &r->cli->set;
 	const char *hard = set->test_faults ? "restarts, partitions, kills and pauses"
 					    : "partitions, kills and pauses";
-	char line[16];
 
 	cli_note("This test takes these machines out of service again and again, one at a time:");
 	DOC_EACH (m, members) {
@@ -95,8 +93,7 @@ static int confirm(struct remote *r, const json_t *members)
 	if (!isatty(STDIN_FILENO))
 		return pk_err_set(&r->err, PK_EINVAL, "confirm the faults with --yes");
 	cli_note("To go on, type yes:");
-	if (fgets(line, sizeof(line), stdin) == NULL ||
-	    !pk_bytes_is(pk_text_trim(pk_bytes_str(line)), "yes"))
+	if (!image_user_types(r, "yes"))
 		return pk_err_set(&r->err, PK_EINVAL, "not confirmed; nothing was changed");
 	return 0;
 }

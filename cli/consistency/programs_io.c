@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/system/program_path.h"
 #include "cli/consistency/test_impl.h"
+#include "cli/local/strs.h"
 #include "cli/machines/node_io.h"
 
 #define OUTPUT_BYTES_MAX (64u << 20)
@@ -25,17 +26,6 @@
 #define WORKLOADS_UNDER_FAULTS "register,set,counter,lock,election,queue,bank,sessions"
 #define WORKLOADS              WORKLOADS_UNDER_FAULTS ",watches"
 
-static void PK_PRINTF(2, 3) add_word(struct pk_strs *words, const char *fmt, ...)
-{
-	pk_buf_auto_t word = PK_BUF_INIT;
-	va_list args;
-
-	va_start(args, fmt);
-	pk_buf_vprintf(&word, fmt, args);
-	va_end(args);
-	pk_strs_add(words, pk_buf_bytes(&word));
-}
-
 static void on_program_exit(void *owner, int64_t status, int term_signal)
 {
 	struct test_program *p = owner;
@@ -45,33 +35,27 @@ static void on_program_exit(void *owner, int64_t status, int term_signal)
 	p->proc = NULL;
 }
 
-/* Takes `words`. */
-static int start(struct test *t, struct test_program *p, const char *program, struct pk_strs *words,
+/* The first of the words names the program, and is replaced by its path. */
+static int start(struct test *t, struct test_program *p, struct pk_strs *words,
 		 const char *log_name)
 {
-	const char **argv = pk_alloc((words->count + 2) * sizeof(*argv));
+	pk_text_auto_t *log = pk_asprintf("%s/%s.log", t->dir, log_name);
 	struct remote *r = t->remote;
-	char *path = NULL;
+	char *path;
 
-	p->log = pk_asprintf("%s/%s.log", t->dir, log_name);
-	if (pk_program_find(program, &path, &r->err) == 0) {
-		const struct net_proc_opts opts = { .argv = argv,
-						    .stdout_file = p->log,
-						    .stderr_file = p->log };
+	if (pk_program_find(words->items[0], &path, &r->err) != 0)
+		return r->err.code;
+	free(words->items[0]);
+	words->items[0] = path;
+	const struct net_proc_opts opts = { .argv = strs_argv(words),
+					    .stdout_file = log,
+					    .stderr_file = log };
 
-		argv[0] = path;
-		for (size_t i = 0; i < words->count; i++)
-			argv[i + 1] = words->items[i];
-		p->proc = net_proc_spawn(r->loop, &opts, on_program_exit, p, &r->err);
-	}
-	pk_strs_release(words);
-	free(path);
-	free(argv);
-	if (p->proc != NULL)
-		return 0;
-	free(p->log);
-	p->log = NULL;
-	return r->err.code;
+	p->proc = net_proc_spawn(r->loop, &opts, on_program_exit, p, &r->err);
+	if (p->proc == NULL)
+		return r->err.code;
+	p->log = pk_strdup(log);
+	return 0;
 }
 
 /* Waits for the end, and returns the status if it is at most `status_max`. Only a failure keeps its log. */
@@ -141,28 +125,30 @@ static int start_client(struct test *t, struct test_program *p, const char *work
 	pk_text_auto_t *name = pk_asprintf("history-%zu-%s", first,
 					   strcmp(phase, "run") == 0 ? workload : phase);
 	size_t len = strlen(t->servers), count = t->workloads.count;
-	struct pk_strs words = PK_STRS_INIT;
+	pk_strs_auto_t words = PK_STRS_INIT;
 
-	add_word(&t->histories, "%s/%s", t->dir, name);
-	add_word(&words, "--history=%s/%s", t->dir, name);
-	add_word(&words, "--servers=%.*s%s", (int)len - (t->servers[len - 1] == '/'), t->servers,
-		 t->path);
-	add_word(&words, "--workload=%s", workload);
-	add_word(&words, "--phase=%s", phase);
-	add_word(&words, "--first=%zu", first);
-	add_word(&words, "--sessions=%d", SESSIONS);
-	add_word(&words, "--timeout=%lld", (long long)session_ms(t));
-	add_word(&words, "--seconds=%lld", (long long)seconds);
-	add_word(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
-	add_word(&words, "--rate=%zu", ((size_t)t->remote->cli->set.test_rate + count - 1) / count);
+	strs_printf(&t->histories, "%s/%s", t->dir, name);
+	strs_printf(&words, "paddock-workload");
+	strs_printf(&words, "--history=%s/%s", t->dir, name);
+	strs_printf(&words, "--servers=%.*s%s", (int)len - (t->servers[len - 1] == '/'), t->servers,
+		    t->path);
+	strs_printf(&words, "--workload=%s", workload);
+	strs_printf(&words, "--phase=%s", phase);
+	strs_printf(&words, "--first=%zu", first);
+	strs_printf(&words, "--sessions=%d", SESSIONS);
+	strs_printf(&words, "--timeout=%lld", (long long)session_ms(t));
+	strs_printf(&words, "--seconds=%lld", (long long)seconds);
+	strs_printf(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
+	strs_printf(&words, "--rate=%zu",
+		    ((size_t)t->remote->cli->set.test_rate + count - 1) / count);
 	if (t->ca != NULL)
-		add_word(&words, "--ca=%s", t->ca);
+		strs_printf(&words, "--ca=%s", t->ca);
 	if (t->cert != NULL)
-		add_word(&words, "--cert=%s", t->cert);
+		strs_printf(&words, "--cert=%s", t->cert);
 	if (t->key != NULL)
-		add_word(&words, "--key=%s", t->key);
+		strs_printf(&words, "--key=%s", t->key);
 
-	return start(t, p, "paddock-workload", &words, name);
+	return start(t, p, &words, name);
 }
 
 static int run_phase(struct test *t, const char *workload, const char *phase, size_t first)
@@ -235,15 +221,16 @@ int test_read_trees(struct test *t)
 int test_judge_with(struct test *t, const char *program, const char *const *options,
 		    struct pk_buf *out)
 {
-	struct pk_strs words = PK_STRS_INIT;
+	pk_strs_auto_t words = PK_STRS_INIT;
 	struct test_program p = { 0 };
 
+	strs_printf(&words, "%s", program);
 	for (; *options != NULL; options++)
-		add_word(&words, "%s", *options);
-	add_word(&words, "--");
+		strs_printf(&words, "%s", *options);
+	strs_printf(&words, "--");
 	for (size_t i = 0; i < t->histories.count; i++)
 		if (access(t->histories.items[i], F_OK) == 0)
-			add_word(&words, "%s", t->histories.items[i]);
-	int rc = start(t, &p, program, &words, program);
+			strs_printf(&words, "%s", t->histories.items[i]);
+	int rc = start(t, &p, &words, program);
 	return rc != 0 ? rc : finish(t, &p, 1, out);
 }

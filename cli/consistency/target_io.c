@@ -24,8 +24,7 @@ static void offer(char **field, const char *value)
 		*field = pk_strdup(value);
 }
 
-/* Takes `hosts`. */
-static void offer_hosts(struct test *t, struct pk_strs *hosts)
+static void offer_hosts(struct test *t, const struct pk_strs *hosts)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
 
@@ -34,13 +33,12 @@ static void offer_hosts(struct test *t, struct pk_strs *hosts)
 		seed_add_endpoint(&text, hosts->items[i], t->ca != NULL ? "2281" : "2181");
 	}
 	offer(&t->servers, pk_buf_str(&text));
-	pk_strs_release(hosts);
 }
 
 static int use_key_folder(struct test *t)
 {
 	struct remote *r = t->remote;
-	struct pk_strs hosts = PK_STRS_INIT;
+	pk_strs_auto_t hosts = PK_STRS_INIT;
 
 	if (secrets_require(r, "admin.pem") != 0 || secrets_nodes(r, true, &hosts) != 0)
 		return r->err.code;
@@ -56,7 +54,7 @@ static int use_key_folder(struct test *t)
 static int use_context(struct test *t, const char *name)
 {
 	struct remote *r = t->remote;
-	struct pk_strs hosts = PK_STRS_INIT;
+	pk_strs_auto_t hosts = PK_STRS_INIT;
 	struct context c = { 0 };
 	struct peer peer;
 	int rc = context_load(&c, name, &r->err);
@@ -141,7 +139,7 @@ static void note_state(struct test *t, const struct server_health *s)
 
 	if (!s->serving)
 		state = s->answers ? "electing" : "down";
-	if (!value_is(json_array_get(states, json_array_size(states) - 1), "state", state))
+	if (!value_is(doc_last(states), "state", state))
 		json_array_append_new(states,
 				      json_pack("{s:I, s:o}", "ns", (json_int_t)test_now_ns(),
 						"state", value_string(state)));

@@ -2,22 +2,18 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/consistency/test_impl.h"
+#include "cli/local/strs.h"
 #include "cli/table.h"
 
 #define FAULTS_PROCESS   1000 /* the number of this command in the histories */
 #define PROBLEMS_PRINTED 5
 #define OPTIONS(...)     ((const char *const[]){ __VA_ARGS__ })
 
-/* Takes `text`. */
-static int write_result(struct test *t, const char *name, struct pk_buf *text, bool is_history)
+static int write_result(struct test *t, const char *name, const struct pk_buf *text)
 {
 	pk_text_auto_t *path = pk_asprintf("%s/%s", t->dir, name);
-	int rc = pk_file_replace(path, pk_buf_bytes(text), 0644, false, &t->remote->err);
 
-	if (is_history)
-		pk_strs_add(&t->histories, pk_bytes_str(path));
-	pk_buf_release(text);
-	return rc;
+	return pk_file_replace(path, pk_buf_bytes(text), 0644, false, &t->remote->err);
 }
 
 /* The checker allows sessions to expire late during a fault. */
@@ -25,7 +21,7 @@ static int write_faults(struct test *t)
 {
 	static const char *const ends[][2] = { { "fault-begin", "begin_ns" },
 					       { "fault-end", "end_ns" } };
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 	int call = 0;
 
 	DOC_EACH (fault, value_at(t->verdict, "faults")) {
@@ -40,7 +36,10 @@ static int write_faults(struct test *t)
 			pk_buf_add_str(&text, "\n");
 		}
 	}
-	return call > 0 ? write_result(t, "history-faults", &text, true) : 0;
+	if (call == 0)
+		return 0;
+	strs_printf(&t->histories, "%s/history-faults", t->dir);
+	return write_result(t, "history-faults", &text);
 }
 
 /* Each of the two judges returns 0, 1 for a violation, or a negative code. */
@@ -81,12 +80,12 @@ static int judge_history(struct test *t, json_t *problems)
 static int write_page(struct test *t)
 {
 	json_t *files = value_ensure(t->verdict, "files", json_pack("[s]", "verdict.json"));
-	struct pk_buf text = PK_BUF_INIT;
+	pk_buf_auto_t text = PK_BUF_INIT;
 
 	for (size_t i = 0; i < t->histories.count; i++)
 		json_array_append_new(files, value_string(basename(t->histories.items[i])));
 	value_format(t->verdict, &text);
-	int rc = write_result(t, "verdict.json", &text, false);
+	int rc = write_result(t, "verdict.json", &text);
 	return rc != 0 ? rc
 		       : test_judge_with(t, "paddock-rules", OPTIONS("--page", t->dir, NULL), NULL);
 }
