@@ -429,27 +429,26 @@ void health_judge(struct health *h)
 int health_parse_servers(struct health *h, const char *text, struct pk_err *err)
 {
 	size_t len = strcspn(text, "/"); /* a path behind the servers is not of interest */
-	int rc = 0;
 
 	h->count = 0;
 	h->named = true;
-	for (const char *at = text; rc == 0 && at < text + len;) {
+	for (const char *at = text; at < text + len;) {
 		size_t n = strcspn(at, ",/");
 		pk_text_auto_t *one = pk_strndup(at, n);
 
 		if (h->count == HEALTH_SERVERS_MAX)
-			rc = pk_err_set(err, PK_EINVAL, "more than %d servers", HEALTH_SERVERS_MAX);
-		else
-			rc = net_host_port_parse(one, USUAL_PORT_STORE, h->servers[h->count].host,
-						 HEALTH_HOST_BYTES, &h->servers[h->count].port,
-						 err);
-		h->count++;
+			return pk_err_set(err, PK_EINVAL, "more than %d servers",
+					  HEALTH_SERVERS_MAX);
+		struct server_health *s = &h->servers[h->count++];
+		int rc = net_host_port_parse(one, USUAL_PORT_STORE, s->host, HEALTH_HOST_BYTES,
+					     &s->port, err);
+
+		if (rc != 0)
+			return rc;
 		at += n;
 		at += *at == ',';
 	}
-	if (rc == 0 && h->count == 0)
-		rc = pk_err_set(err, PK_EINVAL, "no server in \"%s\"", text);
-	return rc;
+	return h->count > 0 ? 0 : pk_err_set(err, PK_EINVAL, "no server in \"%s\"", text);
 }
 
 void health_release(struct health *h)
