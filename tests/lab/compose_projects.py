@@ -9,7 +9,7 @@ from typing import Any, Iterator
 
 from lab.basics import wait_for
 from lab.containers import Host, container_host
-from lab.namespaces import own_network
+from lab.namespaces import own_folder, own_network
 from lab.secure import SecureCluster
 
 IDLE = "trap exit TERM; sleep 3000 & wait"
@@ -21,7 +21,8 @@ Done = subprocess.CompletedProcess[str]
 
 @contextlib.contextmanager
 def private_host() -> Iterator[Host]:
-    with own_network() as is_private:
+    """The folder has the lock that allows one paddock-net on a machine."""
+    with own_network() as is_private, own_folder("/run/paddock-net"):
         assert is_private
         with container_host() as host:
             yield host
