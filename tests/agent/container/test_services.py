@@ -140,7 +140,8 @@ def test_web_server_by_the_scheduler() -> None:
         task, = marathon.tasks(app["id"])
         key.write_text("changed")
         assert page(f"http://127.0.0.1:{task['ports'][0]}/") == "hello", "by its port"
-        fetch = f"until wget -qO- http://web-{kind}.marathon.mesos/; do sleep 0.1; done"
+        name = f"web-{kind}.marathon.containerip.dcos.thisdcos.directory"
+        fetch = f"until wget -qO- http://{name}/; do sleep 0.1; done"
         assert agent.run(f"timeout 60 sh -c '{fetch}'", info(kind, image, ("bridge",))) == "hello", "by its name"
         assert inside(agent, task["id"], LIMITS)[1] == f"{64 << 20} 10000", "its limits"
         inside(agent, task["id"], UNTIL_THROTTLED)
