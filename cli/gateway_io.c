@@ -142,10 +142,11 @@ int gateway_use_named(struct remote *r)
 		return use_address(r, address);
 	if (name == NULL)
 		return 0;
-	if ((*name == '/' ? context_load_directory(&c, name, &r->err)
-			  : context_load(&c, name, &r->err)) != 0)
-		return r->err.code == PK_ENOENT ? PK_EFOREIGN : r->err.code;
-	return use_saved_context(r, &c);
+	int rc = *name == '/' ? context_load_directory(&c, name, &r->err)
+			      : context_load(&c, name, &r->err);
+	if (rc == PK_ENOENT)
+		rc = r->err.code = PK_EFOREIGN;
+	return rc == 0 ? use_saved_context(r, &c) : rc;
 }
 
 int gateway_use_saved(struct remote *r)
@@ -182,7 +183,7 @@ int gateway_find(struct remote *r)
 	if (rc == 0)
 		rc = use_local(r, &p);
 	else if (rc == PK_ENOENT && place_names_folder(r->cli->set.dir))
-		rc = PK_EFOREIGN;
+		rc = r->err.code = PK_EFOREIGN;
 	else if (rc == PK_ENOENT && (rc = gateway_use_saved(r)) == 0)
 		rc = pk_err_set(&r->err, PK_EFOREIGN,
 				"no cluster is known: log in with paddock login URL, or start one "

@@ -182,7 +182,7 @@ static int find_local(struct remote *r)
 	if (rc == 0)
 		rc = use_local(r, &p);
 	else if (rc == PK_ENOENT && place_names_folder(r->cli->set.dir))
-		rc = PK_EFOREIGN;
+		rc = r->err.code = PK_EFOREIGN;
 	else if (rc == PK_ENOENT && (rc = use_saved(r)) == 0)
 		rc = use_default_port(r);
 	place_release(&p);

@@ -18,7 +18,7 @@ int cli_tls(const struct cli *cli, struct net_tls **out, struct pk_err *err)
 		return 0;
 	if (cli->set.key_password_file != NULL) {
 		rc = pk_file_read(cli->set.key_password_file, PASSWORD_BYTES_MAX, &password, err);
-		while (password.len > 0 && password.data[password.len - 1] == '\n')
+		while (password.len > 0 && strchr("\r\n", password.data[password.len - 1]) != NULL)
 			password.len--;
 		opts.key_password = opts.trust_password = pk_buf_str(&password);
 	}
