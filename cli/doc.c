@@ -90,10 +90,9 @@ void doc_note_faults(const json_t *refusal)
 
 json_t *doc_values(json_t *object)
 {
-	json_t *list = json_array(), *each;
-	const char *name;
+	json_t *list = json_array();
 
-	json_object_foreach (object, name, each)
+	DOC_MEMBERS (object, name, each)
 		json_array_append(list, each);
 	return list;
 }

@@ -29,6 +29,17 @@ struct doc_cursor {
 	     ((cursor).at = json_array_get((cursor).array, (cursor).index)) != NULL;               \
 	     (cursor).index++)
 
+/* DOC_MEMBERS (tasks, id, task) use(id, task); declares both variables, and evaluates the object once. The body must not
+ * remove the current member. */
+#define DOC_MEMBERS(object, key, value)                                                            \
+	for (json_t * value, *key##_in = (json_t *)(object); key##_in != NULL; key##_in = NULL)    \
+		for (const char *key = json_object_iter_key(json_object_iter(key##_in));           \
+		     key != NULL &&                                                                \
+		     (value = json_object_iter_value(json_object_key_to_iter(key))) != NULL;       \
+		     key = json_object_iter_key(                                                   \
+			     json_object_iter_next(key##_in, json_object_key_to_iter(key))))
+#define DOC_KEYS(object, key) DOC_MEMBERS (object, key, key##_value)
+
 json_t *doc_of_message(const void *message); /* a protobuf message; returns owned */
 /* Returns an owned CommandInfo that runs words[first...] without a shell. */
 json_t *doc_program(const struct pk_strs *words, size_t first);

@@ -119,15 +119,3 @@ char *mig_list_join(const struct pk_strs *list)
 	pk_buf_add_u8(&text, 0);
 	return (char *)text.data;
 }
-
-void mig_list_addf(struct pk_strs *list, const char *fmt, ...)
-{
-	struct pk_buf text = PK_BUF_INIT;
-	va_list args;
-
-	va_start(args, fmt);
-	pk_buf_vprintf(&text, fmt, args);
-	va_end(args);
-	pk_strs_add(list, pk_buf_bytes(&text));
-	pk_buf_release(&text);
-}

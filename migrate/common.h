@@ -48,6 +48,5 @@ void mig_json_dump(const json_t *doc, size_t flags, struct pk_buf *out);
 /* Appends text for HTML elements, Markdown and Slack: &, < and > as entities. */
 void mig_escape_markup(struct pk_buf *out, const char *text);
 char *mig_list_join(const struct pk_strs *list); /* with commas; returns owned */
-void mig_list_addf(struct pk_strs *list, const char *fmt, ...) PK_PRINTF(2, 3);
 
 #endif

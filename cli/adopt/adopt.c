@@ -86,14 +86,13 @@ static const char *agent_state(const json_t *listed)
 
 static void add_agent(json_t *report, const json_t *listed)
 {
-	const char *at = strchr(value_str(listed, "pid"), '@'), *role;
-	json_t *resources;
+	const char *at = strchr(value_str(listed, "pid"), '@');
 	json_t *agent = json_pack("{ss ss ss ss si si}", "id", value_str(listed, "id"), "address",
 				  at != NULL ? at + 1 : "", "hostname",
 				  value_str(listed, "hostname"), "state", agent_state(listed),
 				  "tasks", 0, "volumes", 0);
 
-	json_object_foreach (value_at(listed, "reserved_resources_full"), role, resources)
+	DOC_MEMBERS (value_at(listed, "reserved_resources_full"), role, resources)
 		add_resources(report, agent, role, resources);
 	add_resources(report, agent, "*", value_at(listed, "unreserved_resources_full"));
 	json_array_append_new(value_at(report, "agents"), agent);
@@ -270,10 +269,9 @@ static void add_flag(json_t *table, const char *address, const char *name, const
 
 void adopt_add_flags(json_t *report, json_t *table, const json_t *daemon, const json_t *flags)
 {
-	const char *address = value_str(daemon, "address"), *name;
-	json_t *value;
+	const char *address = value_str(daemon, "address");
 
-	json_object_foreach ((json_t *)flags, name, value) {
+	DOC_MEMBERS (flags, name, value) {
 		const char *text = json_is_string(value) ? json_string_value(value) : "";
 
 		if (strcmp(name, "isolation") != 0) {
@@ -320,13 +318,10 @@ void adopt_add_verdict(json_t *report, const char *program, const char *line, co
 
 static void judge_idle_flags(json_t *report)
 {
-	const char *program, *name;
-	json_t *names, *member;
-
-	json_object_foreach (value_at(report, "idle_flags"), program, names) {
+	DOC_MEMBERS (value_at(report, "idle_flags"), program, names) {
 		pk_buf_auto_t list = PK_BUF_INIT;
 
-		json_object_foreach (names, name, member)
+		DOC_KEYS (names, name)
 			pk_buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", name);
 		adopt_remark(report, ADOPT_DIFFERENT, NULL,
 			     "%s accepts these flags, but they have no effect: %s.", program,
@@ -461,10 +456,9 @@ static void judge_framework(json_t *report, json_t *framework)
 
 static void finish_remarks(json_t *report, const char *name)
 {
-	json_t *list = json_array(), *places;
-	const char *text;
+	json_t *list = json_array();
 
-	json_object_foreach (value_at(report, name), text, places)
+	DOC_MEMBERS (value_at(report, name), text, places)
 		json_array_append_new(
 			list, json_pack("{ss so}", "text", text, "where", doc_values(places)));
 	json_object_set_new(report, name, list);

@@ -124,10 +124,8 @@ static void judge_flags(struct asking *k, const char *program)
 {
 	pk_strs_auto_t lines = PK_STRS_INIT;
 	pk_buf_auto_t batch = PK_BUF_INIT;
-	const char *line;
-	json_t *where;
 
-	json_object_foreach (k->flags, line, where) {
+	DOC_KEYS (k->flags, line) {
 		pk_buf_printf(&batch, "%c%zu\n%s\n", PK_CHECK_LABEL, lines.count, line);
 		pk_strs_add(&lines, pk_bytes_str(line));
 		bool is_last = lines.count == json_object_size(k->flags);

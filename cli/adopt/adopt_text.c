@@ -83,10 +83,7 @@ static void add_texts(struct table *t, const json_t *item, const char *members)
 
 void adopt_format_counts(json_t *counts, struct pk_buf *out)
 {
-	const char *name;
-	json_t *count;
-
-	json_object_foreach (counts, name, count)
+	DOC_MEMBERS (counts, name, count)
 		pk_buf_printf(out, "%s%s %lld", out->len > 0 ? ", " : "", name,
 			      json_integer_value(count));
 }

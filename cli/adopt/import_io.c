@@ -246,8 +246,6 @@ int cmd_import_status(struct remote *r)
 {
 	json_auto_t *views = NULL, *imports = json_object(), *unknown = json_array();
 	int rc = read_views(r, &views);
-	const char *source;
-	json_t *done;
 
 	if (rc != 0)
 		return rc;
@@ -261,7 +259,7 @@ int cmd_import_status(struct remote *r)
 		doc_print(both);
 		return CLI_OK;
 	}
-	json_object_foreach (imports, source, done)
+	DOC_MEMBERS (imports, source, done)
 		cli_say("Imported from %s at %s: %s the framework %s.", source,
 			value_str(done, "importedAt"),
 			value_flag(done, "tookFramework") ? "took over" : "only the jobs of",

@@ -9,10 +9,7 @@
 
 static bool has_balancer_labels(const json_t *definition)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach (value_at(definition, "labels"), key, value)
+	DOC_KEYS (value_at(definition, "labels"), key)
 		if (pk_bytes_starts(pk_bytes_str(key), pk_bytes_str("HAPROXY_")))
 			return true;
 	return false;

@@ -265,15 +265,13 @@ int cmd_app_scale(struct remote *r)
 static int add_limits(struct remote *r, json_t *size)
 {
 	json_auto_t *answer = NULL;
-	const char *name;
-	json_t *amount;
 	int rc = app_get(r, r->cli->args.items[0], "", &answer);
 
 	if (rc != 0)
 		return rc;
 	json_t *app = value_at(answer, "app"), *limits = value_at(app, "resourceLimits");
 
-	json_object_foreach (size, name, amount) {
+	DOC_MEMBERS (size, name, amount) {
 		double limit = value_real(limits, name);
 
 		if (limit > 0 &&

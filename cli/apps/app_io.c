@@ -225,13 +225,11 @@ static void print_addresses(const json_t *app)
 		cli_say("address for tasks: %s", name);
 	DOC_EACH (port, mappings != NULL ? mappings : value_at(app, "portDefinitions")) {
 		char host_label[48];
-		const char *key;
-		json_t *value;
 
 		if (name != NULL)
 			cli_say("address for tasks: %s:%d", name,
 				(int)value_int(port.at, "containerPort"));
-		json_object_foreach (value_at(port.at, "labels"), key, value)
+		DOC_MEMBERS (value_at(port.at, "labels"), key, value)
 			if (strncmp(key, "VIP", 3) == 0 && json_is_string(value))
 				print_vip(json_string_value(value));
 		if (value_flag(port.at, "publish"))

@@ -67,10 +67,7 @@ static int inspect(struct apply *a, const json_t *agents, const json_t *service,
 /* Nothing tells which volumes such an image has, so each of its services must do without them. */
 static void refuse_unread(struct apply *a, struct project *p, const char *image, const char *why)
 {
-	const char *ignored;
-	json_t *service;
-
-	json_object_foreach (value_at(a->release.model, "services"), ignored, service) {
+	DOC_MEMBERS (value_at(a->release.model, "services"), ignored, service) {
 		bool is_local = value_is(service, "pull_policy", "never");
 
 		if (value_is(service, "image", image) &&
@@ -119,13 +116,11 @@ static int gather_image(struct apply *a, struct project *p, const json_t *agents
 static int ask_cluster(struct apply *a, struct project *p)
 {
 	json_auto_t *agents = NULL;
-	const char *ignored;
-	json_t *service;
 
 	a->images = json_object();
 	if (remote_masters_of_scheduler(a->remote) != 0 || agent_list(a->remote, &agents) != 0)
 		return a->remote->err.code;
-	json_object_foreach (value_at(a->release.model, "services"), ignored, service)
+	DOC_MEMBERS (value_at(a->release.model, "services"), ignored, service)
 		if (gather_image(a, p, agents, service) != 0)
 			return PK_EAUTH;
 	return apply_settle_ports(a, p);

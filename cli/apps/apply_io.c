@@ -76,12 +76,10 @@ void apply_read_folder(struct release *out)
 static int report(const struct project *project, struct pk_err *err)
 {
 	size_t problems = json_object_size(project->problems);
-	const char *sentence;
-	json_t *ignored;
 
-	json_object_foreach (project->notes, sentence, ignored)
+	DOC_KEYS (project->notes, sentence)
 		cli_note("note: %s", sentence);
-	json_object_foreach (project->problems, sentence, ignored)
+	DOC_KEYS (project->problems, sentence)
 		cli_note("%s", sentence);
 	return problems == 0 ? 0
 			     : pk_err_set(err, PK_ESTATE,

@@ -214,8 +214,6 @@ static void add_job_change(struct apply *a, const json_t *from, const json_t *to
 /* Appends the checked jobs to `jobs`. Returns how many the scheduler refuses, or a negative code. */
 static int plan_jobs(struct apply *a, json_t *jobs)
 {
-	const char *path;
-	json_t *member;
 	int refused = 0;
 
 	if (value_count(a->request, "jobs") + value_count(a->before, "release.jobs") == 0)
@@ -224,7 +222,7 @@ static int plan_jobs(struct apply *a, json_t *jobs)
 
 	if (present == NULL)
 		return a->remote->err.code;
-	json_object_foreach (a->release.members, path, member) {
+	DOC_MEMBERS (a->release.members, path, member) {
 		json_auto_t *answer = NULL;
 
 		if (!value_is(member, "kind", "jobs"))
@@ -330,10 +328,9 @@ static json_t *ids_to_remove(const struct apply *a)
 /* Returns owned: the id of each app, pod and job -> where its definition has the value of a secret. */
 static json_t *find_masked(const struct apply *a)
 {
-	json_t *all = json_object(), *member;
-	const char *path;
+	json_t *all = json_object();
 
-	json_object_foreach (a->release.members, path, member) {
+	DOC_MEMBERS (a->release.members, path, member) {
 		json_auto_t *paths = masking_find(&a->mask, value_at(member, "definition"));
 
 		if (json_array_size(paths) > 0)
@@ -346,13 +343,11 @@ static json_t *find_masked(const struct apply *a)
 static int make_request(struct apply *a)
 {
 	json_auto_t *jobs = json_array();
-	const char *name;
-	json_t *value;
 
 	a->request = release_render(&a->release);
 	int refused = plan_jobs(a, jobs);
 
-	json_object_foreach (refused >= 0 ? a->release.secrets : NULL, name, value)
+	DOC_MEMBERS (refused >= 0 ? a->release.secrets : NULL, name, value)
 		if (plan_secret(a, name, json_string_value(value)) != 0)
 			return a->remote->err.code;
 	json_object_del(a->request, "jobs");
@@ -366,7 +361,7 @@ static int make_request(struct apply *a)
 						 ? a->release.directory
 						 : value_at(a->before, "release.directory"),
 					 "masked", find_masked(a), "secrets"));
-	json_object_foreach (a->secrets, name, value)
+	DOC_MEMBERS (a->secrets, name, value)
 		if (json_is_true(value)) /* apply_ship stages the value, and learns its version */
 			json_object_set_new(value_at(a->request, "secrets"), name,
 					    json_string("planned"));

@@ -42,10 +42,7 @@ static void settle(struct apply *a, struct project *p, const json_t *member, jso
 
 int apply_settle_ports(struct apply *a, struct project *p)
 {
-	const char *id;
-	json_t *member;
-
-	json_object_foreach (a->release.members, id, member) {
+	DOC_MEMBERS (a->release.members, id, member) {
 		json_t *mappings = value_at(member, "definition.container.portMappings");
 		json_auto_t *answer = NULL;
 

@@ -15,10 +15,7 @@
 
 static bool needs_overlay(const struct release *release)
 {
-	const char *path;
-	json_t *member;
-
-	json_object_foreach (release->members, path, member)
+	DOC_MEMBERS (release->members, path, member)
 		if (doc_find(value_at(member, value_is(member, "kind", "jobs")
 						      ? "definition.run.networks"
 						      : "definition.networks"),
@@ -40,10 +37,7 @@ static int ensure_overlay(struct remote *r)
 /* A new secret stays when the release goes back, because a kept volume may be of no use without it. */
 static int send_secrets(struct apply *a)
 {
-	const char *name;
-	json_t *exists;
-
-	json_object_foreach (a->secrets, name, exists) {
+	DOC_MEMBERS (a->secrets, name, exists) {
 		const char *value = json_string_value(json_object_get(a->release.secrets, name));
 
 		if ((json_is_true(exists) ? release_stage_secret(a->remote, name, value,

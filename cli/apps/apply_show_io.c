@@ -43,8 +43,6 @@ static json_t *additional_need(const json_t *from, const json_t *to)
 static json_t *judge_room(struct apply *a)
 {
 	json_auto_t *needs = json_array(), *agents = apply_read_agents(a->remote);
-	const char *path;
-	json_t *member;
 
 	if (json_array_size(agents) == 0)
 		return json_pack("{ss}", "reason", "you can see no agent");
@@ -52,7 +50,7 @@ static json_t *judge_room(struct apply *a)
 		json_array_append_new(needs, additional_need(value_at(change.at, "from"),
 							     value_at(change.at, "to")));
 	json_t *verdict = fit_judge(needs, agents);
-	json_object_foreach (a->release.members, path, member) {
+	DOC_MEMBERS (a->release.members, path, member) {
 		if (!value_flag(member, "once") || !value_flag(verdict, "fits"))
 			continue;
 		json_auto_t *run = json_pack("[{ss sO* sO*}]", "id", path, "cpus",
@@ -74,16 +72,13 @@ static void show_migrations(const struct apply *a)
 
 static void show_shared_volumes(const struct apply *a)
 {
-	const char *name;
-	json_t *disk;
-
 	DOC_EACH (volume, value_at(a->before, "volumes"))
 		if (doc_find(value_at(a->request, "volumes"), "id", value_str(volume.at, "id")) ==
 		    NULL)
 			cli_say("- the shared volume %s has no user left, and keeps its data",
 				value_str(volume.at, "id"));
 	DOC_EACH (volume, value_at(a->request, "volumes")) {
-		json_object_foreach (value_at(volume.at, "disks"), name, disk) {
+		DOC_MEMBERS (value_at(volume.at, "disks"), name, disk) {
 			const json_t *present = NULL;
 
 			DOC_EACH (each, a->volumes)
@@ -102,26 +97,22 @@ static void show_shared_volumes(const struct apply *a)
 
 static void show_imports(const struct apply *a)
 {
-	const char *id, *disk;
-	json_t *import, *path;
-
-	json_object_foreach (a->release.imports, id, import)
-		json_object_foreach (value_at(import, "directories"), disk, path)
+	DOC_MEMBERS (a->release.imports, id, import)
+		DOC_MEMBERS (value_at(import, "directories"), disk, path)
 			cli_say("  the volume %s of %s starts with the files of %s", disk, id,
 				json_string_value(path));
 }
 
 static void print_json(const struct apply *a, json_t *verdict)
 {
-	json_t *secrets = json_array(), *ignored;
-	const char *name;
+	json_t *secrets = json_array();
 
-	json_object_foreach (a->secrets, name, ignored)
+	DOC_KEYS (a->secrets, name)
 		json_array_append_new(secrets, json_string(name));
 	json_auto_t *plan = json_pack("{ss sb so sO*}", "id", a->release.group, "changed",
 				      apply_changes_something(a), "secrets", secrets, "room",
 				      verdict);
-	json_object_foreach (a->unchecked, name, ignored)
+	DOC_KEYS (a->unchecked, name)
 		json_array_append_new(value_ensure(plan, "unchecked", json_array()),
 				      json_string(name));
 	json_object_update_missing(plan, a->preview);
@@ -130,11 +121,7 @@ static void print_json(const struct apply *a, json_t *verdict)
 
 static void show_unchecked(const struct apply *a)
 {
-	const char *clause;
-	json_t *ignored;
-
-	json_object_foreach (a->remote->cli->set.apply_dry_run ? a->unchecked : NULL, clause,
-			     ignored)
+	DOC_KEYS (a->remote->cli->set.apply_dry_run ? a->unchecked : NULL, clause)
 		cli_say("not checked: %s", clause);
 }
 
@@ -142,8 +129,6 @@ void apply_show_plan(struct apply *a)
 {
 	json_auto_t *verdict = apply_changes_something(a) ? judge_room(a) : NULL;
 	const struct cli *c = a->remote->cli;
-	const char *name;
-	json_t *exists;
 
 	if (c->set.json) {
 		print_json(a, verdict);
@@ -153,7 +138,7 @@ void apply_show_plan(struct apply *a)
 	}
 	if (c->set.json || verdict == NULL)
 		return;
-	json_object_foreach (a->secrets, name, exists)
+	DOC_MEMBERS (a->secrets, name, exists)
 		cli_say("%c the secret %s %s", json_is_true(exists) ? '~' : '+', name,
 			json_is_true(exists) ? "changes, and the services that use it restart"
 					     : "is stored");

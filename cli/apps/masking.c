@@ -15,10 +15,7 @@ static void learn(struct mask *m, const char *name, const char *value)
 
 void masking_learn_variables(struct mask *m, json_t *variables)
 {
-	const char *name;
-	json_t *value;
-
-	json_object_foreach (variables, name, value)
+	DOC_MEMBERS (variables, name, value)
 		if (json_is_string(value))
 			learn(m, name, json_string_value(value));
 }
@@ -54,12 +51,11 @@ static void gather(json_t *texts, const char *place, const char *key, json_t *v)
 {
 	bool has_pairs = is_one_of(key, "env environment labels"),
 	     has_words = is_one_of(key, "args argv");
-	const char *name, *dot = *place != '\0' ? "." : "", *before = "";
-	json_t *member;
+	const char *dot = *place != '\0' ? "." : "", *before = "";
 
 	if (json_is_string(v) && is_one_of(key, "cmd command content shell uri value"))
 		add_text(texts, place, "", v);
-	json_object_foreach (v, name, member) {
+	DOC_MEMBERS (v, name, member) {
 		pk_text_auto_t *inner = pk_asprintf("%s%s%s", place, dot, name);
 
 		if (has_pairs && json_is_string(member))
@@ -106,10 +102,9 @@ static char *masked(const struct mask *m, const json_t *entry)
 json_t *masking_find(const struct mask *m, json_t *definition)
 {
 	json_auto_t *texts = texts_of(definition);
-	json_t *places = json_array(), *entry;
-	const char *place;
+	json_t *places = json_array();
 
-	json_object_foreach (texts, place, entry) {
+	DOC_MEMBERS (texts, place, entry) {
 		pk_text_auto_t *known = masked(m, entry), *guessed = masked(NULL, entry);
 
 		if (strcmp(known, guessed) != 0)
@@ -122,10 +117,7 @@ json_t *masking_find(const struct mask *m, json_t *definition)
 
 static void note_masked(struct mask *m, json_t *texts, const json_t *places)
 {
-	const char *place;
-	json_t *entry;
-
-	json_object_foreach (texts, place, entry) {
+	DOC_MEMBERS (texts, place, entry) {
 		pk_text_auto_t *text = value_lists(places, place) ? pk_strdup(MASK_TEXT)
 								  : masked(m, entry);
 
@@ -135,10 +127,7 @@ static void note_masked(struct mask *m, json_t *texts, const json_t *places)
 
 static void replace(json_t *texts)
 {
-	const char *place;
-	json_t *entry;
-
-	json_object_foreach (texts, place, entry)
+	DOC_MEMBERS (texts, place, entry)
 		json_string_set_nocheck(value_at(entry, "text"), value_str(entry, "masked"));
 }
 
@@ -146,12 +135,10 @@ static void hide_change(struct mask *m, json_t *change)
 {
 	json_auto_t *from = texts_of(value_at(change, "from")),
 		    *to = texts_of(value_at(change, "to"));
-	const char *place;
-	json_t *entry;
 
 	note_masked(m, from, value_at(change, "masked"));
 	note_masked(m, to, value_at(change, "masked"));
-	json_object_foreach (to, place, entry) {
+	DOC_MEMBERS (to, place, entry) {
 		const json_t *twin = json_object_get(from, place);
 
 		if (json_equal(value_at(twin, "masked"), value_at(entry, "masked")) &&

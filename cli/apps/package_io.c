@@ -150,10 +150,8 @@ int cmd_package_search(struct remote *r)
 static void print_options(const json_t *schema)
 {
 	json_auto_t *options = options_list(schema);
-	const char *name;
-	json_t *option;
 
-	json_object_foreach (options, name, option) {
+	DOC_MEMBERS (options, name, option) {
 		pk_buf_auto_t line = PK_BUF_INIT;
 
 		pk_buf_printf(&line, "%s (%s", name, value_text_or(option, "type", "any type"));
@@ -174,10 +172,8 @@ static void print_options(const json_t *schema)
 static void print_package(const json_t *package, json_t *versions)
 {
 	pk_buf_auto_t list = PK_BUF_INIT;
-	const char *version;
-	json_t *ignored;
 
-	json_object_foreach (versions, version, ignored)
+	DOC_KEYS (versions, version)
 		pk_buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", version);
 	cli_say("%s %s", value_str(package, "name"), value_str(package, "version"));
 	package_say_lines(value_str(package, "description"));

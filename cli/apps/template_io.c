@@ -24,10 +24,8 @@ static int check_names(const struct mustache *template, struct pk_err *err)
 {
 	json_auto_t *known = json_pack("[sssss]", "tasks", "id", "host", "port", "address");
 	json_auto_t *names = mustache_names(template);
-	const char *name;
-	json_t *ignored;
 
-	json_object_foreach (names, name, ignored) {
+	DOC_KEYS (names, name) {
 		if (!value_lists(known, name) &&
 		    strncmp(name, "addresses.", strlen("addresses.")) != 0)
 			return pk_err_set(

@@ -39,13 +39,11 @@ void backup_convert(json_t *state)
 {
 	json_auto_t *services = backup_state_services(state), *groups = backup_state_groups(state),
 		    *providers = json_object();
-	const char *id;
-	json_t *each;
 
-	json_object_foreach (services, id, each)
+	DOC_MEMBERS (services, id, each)
 		if (only_holds(each))
 			add_set(state, each, providers);
-	json_object_foreach (groups, id, each)
+	DOC_MEMBERS (groups, id, each)
 		convert_list(value_at(each, "apps"), providers);
 	convert_list(value_at(state, "pods"), providers);
 	convert_list(value_at(state, "metronome"), providers);

@@ -105,10 +105,8 @@ static json_t *dependencies_of(const json_t *groups, const json_t *service)
 bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids)
 {
 	json_auto_t *dependencies = dependencies_of(groups, service);
-	const char *id;
-	json_t *unused;
 
-	json_object_foreach (ids, id, unused)
+	DOC_KEYS (ids, id)
 		if (service_is_among(id, dependencies))
 			return true;
 	return false;
@@ -142,16 +140,14 @@ static void add_in_order(const struct ordering *o, const char *id, int depth)
 json_t *backup_state_services(const json_t *state)
 {
 	json_auto_t *groups = backup_state_groups(state), *list = json_array();
-	const char *id;
-	json_t *each;
 
-	json_object_foreach (groups, id, each)
+	DOC_MEMBERS (groups, id, each)
 		json_array_extend(list, value_at(each, "apps"));
 	json_array_extend(list, value_at(state, "pods"));
 	json_auto_t *services = doc_index(list, "id"), *visited = json_object();
 	const struct ordering o = { groups, services, visited, json_object() };
 
-	json_object_foreach (services, id, each)
+	DOC_KEYS (services, id)
 		add_in_order(&o, id, 0);
 	return o.ordered;
 }
@@ -199,10 +195,7 @@ void backup_state_add_sets(json_t *state, const json_t *volumes)
 /* Returns whether a service within the group mounts the shared volume. */
 static bool is_used_within(json_t *services, const char *set, const char *group)
 {
-	const char *id;
-	json_t *service;
-
-	json_object_foreach (services, id, service)
+	DOC_MEMBERS (services, id, service)
 		if (service_is_within(id, group) && backup_service_shares(service, set))
 			return true;
 	return false;
@@ -219,10 +212,9 @@ static bool has_volumes_for(json_t *services, const json_t *holder, const char *
 json_t *backup_state_choose_volumes(const json_t *state, const char *group, struct pk_err *err)
 {
 	json_auto_t *services = backup_state_members(state);
-	json_t *chosen = json_array(), *service;
-	const char *id;
+	json_t *chosen = json_array();
 
-	json_object_foreach (services, id, service)
+	DOC_MEMBERS (services, id, service)
 		if (has_volumes_for(services, service, group))
 			json_array_append_new(chosen, json_string(id));
 	if (json_array_size(chosen) == 0 && strcmp(group, "/") != 0)
@@ -267,10 +259,8 @@ void backup_state_divide_volumes(const json_t *state, const json_t *schedule, js
 				 json_t *omitted)
 {
 	json_auto_t *services = backup_state_members(state);
-	json_t *service;
-	const char *id;
 
-	json_object_foreach (services, id, service) {
+	DOC_MEMBERS (services, id, service) {
 		json_auto_t *external = external_id(service);
 		bool lacks_external = external != NULL &&
 				      !value_lists(value_at(schedule, "excludedVolumes"),
@@ -289,10 +279,8 @@ void backup_state_divide_volumes(const json_t *state, const json_t *schedule, js
 bool backup_state_has_external_volume(const json_t *state, const char *group)
 {
 	json_auto_t *services = backup_state_members(state);
-	json_t *service;
-	const char *id;
 
-	json_object_foreach (services, id, service) {
+	DOC_MEMBERS (services, id, service) {
 		json_auto_t *external = external_id(service);
 
 		if (external != NULL && service_is_within(json_string_value(external), group))

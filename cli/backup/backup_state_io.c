@@ -157,12 +157,10 @@ static int prefer_serving(struct remote *r, json_t *state, json_t *services)
 static void undo_stops(struct remote *r, const json_t *services)
 {
 	json_auto_t *status = NULL;
-	json_t *instances;
-	const char *id;
 
 	pk_ignore(backup_send(r, "GET", BACKUPS_ROUTE "/status", NULL, &status),
 		  "without the status, the services are saved as they are");
-	json_object_foreach (value_at(status, "stopped"), id, instances)
+	DOC_MEMBERS (value_at(status, "stopped"), id, instances)
 		backup_service_set_instances(json_object_get(services, id),
 					     json_integer_value(instances));
 }
@@ -170,10 +168,9 @@ static void undo_stops(struct remote *r, const json_t *services)
 /* Returns an owned set: the groups that the labels of services and jobs name as their project. */
 static json_t *projects_of(const json_t *state, json_t *services)
 {
-	json_t *projects = json_object(), *service;
-	const char *id;
+	json_t *projects = json_object();
 
-	json_object_foreach (services, id, service)
+	DOC_MEMBERS (services, id, service)
 		value_set_add(projects, value_str(service, "labels." RELEASE_LABEL));
 	DOC_EACH (job, value_at(state, "metronome"))
 		value_set_add(projects, value_str(job.at, "labels." RELEASE_LABEL));
@@ -214,10 +211,8 @@ static void add_declarations(json_t *state, const json_t *project)
 static int read_releases(struct remote *r, json_t *state, json_t *groups, json_t *services)
 {
 	json_auto_t *projects = projects_of(state, services);
-	const char *id;
-	json_t *group;
 
-	json_object_foreach (groups, id, group) {
+	DOC_KEYS (groups, id) {
 		if (json_object_get(projects, id) == NULL)
 			continue;
 		json_auto_t *answer = NULL;
@@ -238,10 +233,7 @@ static int read_releases(struct remote *r, json_t *state, json_t *groups, json_t
 
 static void remove_versions(json_t *by_id)
 {
-	const char *id;
-	json_t *each;
-
-	json_object_foreach (by_id, id, each) {
+	DOC_MEMBERS (by_id, id, each) {
 		json_object_del(each, "version");
 		json_object_del(each, "versionInfo");
 	}

@@ -201,8 +201,6 @@ static int restore(struct reading *x)
 static int verify(struct reading *x)
 {
 	struct pk_err *err = &x->r->err;
-	const char *id;
-	json_t *why;
 
 	if (load_wished(x, NULL) != 0 || borrow_all(x, &PK_STRS_INIT) != 0)
 		return err->code;
@@ -210,7 +208,7 @@ static int verify(struct reading *x)
 	if (repository_check(&x->repository, x->state) != 0 ||
 	    restore_verify(x->r, x->state, "The backup") != 0)
 		return err->code;
-	json_object_foreach (value_at(x->state, "unsaved"), id, why)
+	DOC_KEYS (value_at(x->state, "unsaved"), id)
 		if (json_object_get(value_at(x->state, "volumes"), id) == NULL)
 			return pk_err_set(err, PK_ESTATE, "a restore would lack the volumes of %s",
 					  id);
@@ -266,16 +264,15 @@ static int copy_to_output(const struct restic *x, const void *unused, int fd)
 /* Returns owned: the snapshots by the names APP, or APP:PATH:INSTANCE where a service has several volumes. */
 static json_t *named_snapshots(const json_t *state)
 {
-	json_t *all = json_object(), *instances, *snapshot;
-	const char *id, *path;
+	json_t *all = json_object();
 
-	json_object_foreach (value_at(state, "volumes"), id, instances) {
+	DOC_MEMBERS (value_at(state, "volumes"), id, instances) {
 		DOC_EACH (instance, instances) {
 			bool is_single = json_equal(json_array_get(instances, 0),
 						    doc_last(instances)) &&
 					 json_object_size(instance.at) == 1;
 
-			json_object_foreach (instance.at, path, snapshot) {
+			DOC_MEMBERS (instance.at, path, snapshot) {
 				pk_text_auto_t *name = pk_asprintf("%s:%s:%zu", id, path,
 								   instance.index + 1);
 
@@ -289,15 +286,13 @@ static json_t *named_snapshots(const json_t *state)
 static int write_archive(struct reading *x, const char *word)
 {
 	json_auto_t *snapshots = named_snapshots(x->state);
-	const char *name;
-	json_t *snapshot;
 
-	json_object_foreach (snapshots, name, snapshot)
+	DOC_MEMBERS (snapshots, name, snapshot)
 		if (*name == '/' && strcmp(name + (*word != '/'), word) == 0 &&
 		    json_is_string(snapshot))
 			return repository_read_volume(&x->repository, json_string_value(snapshot),
 						      copy_to_output, NULL);
-	json_object_foreach (snapshots, name, snapshot)
+	DOC_KEYS (snapshots, name)
 		cli_note("the backup has %s", name);
 	return pk_err_set(&x->r->err, PK_ENOENT, "the backup has no volume %s", word);
 }

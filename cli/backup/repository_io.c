@@ -282,10 +282,8 @@ int repository_list(const struct restic *x, struct backup_catalog *out)
 static void list_services(const json_t *state, struct backup_entry *b)
 {
 	json_auto_t *services = backup_state_members(state);
-	json_t *service;
-	const char *id;
 
-	json_object_foreach (services, id, service) {
+	DOC_MEMBERS (services, id, service) {
 		if (json_object_get(value_at(state, "volumes"), id) != NULL)
 			pk_strs_add(&b->saved, pk_bytes_str(id));
 		else if (!b->is_complete && backup_service_has_data(service))
@@ -322,11 +320,8 @@ int repository_read_volume(const struct restic *x, const char *snapshot, restic_
 
 static bool are_listed(const json_t *snapshots, json_t *by_path)
 {
-	const char *path;
-	json_t *id;
-
 	/* Versions of restic differ in which form of the id a backup's summary has. */
-	json_object_foreach (by_path, path, id)
+	DOC_MEMBERS (by_path, path, id)
 		if (!json_is_string(id) ||
 		    (doc_find(snapshots, "short_id", json_string_value(id)) == NULL &&
 		     doc_find(snapshots, "id", json_string_value(id)) == NULL))
@@ -337,12 +332,10 @@ static bool are_listed(const json_t *snapshots, json_t *by_path)
 int repository_check(const struct restic *x, const json_t *state)
 {
 	json_auto_t *snapshots = NULL;
-	json_t *instances;
-	const char *id;
 
 	if (list_snapshots(x, &snapshots) != 0)
 		return x->r->err.code;
-	json_object_foreach (value_at(state, "volumes"), id, instances) {
+	DOC_MEMBERS (value_at(state, "volumes"), id, instances) {
 		DOC_EACH (instance, instances)
 			if (!are_listed(snapshots, instance.at))
 				return pk_err_set(&x->r->err, PK_ECORRUPT,

@@ -71,11 +71,10 @@ static int restore_secrets(struct restore *job)
 	struct remote *r = job->r;
 	const json_t *dump = value_at(job->state, "documents");
 	json_auto_t *tables = json_pack("{s:{}}", "secrets");
-	json_t *piece = json_object_get(tables, "secrets"), *value;
+	json_t *piece = json_object_get(tables, "secrets");
 	size_t bytes = 0;
-	const char *key;
 
-	json_object_foreach (value_at(dump, "tables.secrets"), key, value) {
+	DOC_MEMBERS (value_at(dump, "tables.secrets"), key, value) {
 		if (restore_plan_keeps_secret(&job->plan, key) ||
 		    restore_units_list(job->units, "secrets", key))
 			continue;

@@ -81,10 +81,9 @@ const char *restore_state_lacks(const json_t *state, const struct pk_strs *only)
 static json_t *narrow_groups(const json_t *state, const struct pk_strs *only)
 {
 	json_auto_t *all = backup_state_groups(state), *apps = json_array(), *groups = json_array();
-	json_t *root = json_copy(value_at(state, "groups")), *group;
-	const char *id;
+	json_t *root = json_copy(value_at(state, "groups"));
 
-	json_object_foreach (all, id, group) {
+	DOC_MEMBERS (all, id, group) {
 		json_auto_t *settings = json_copy(group);
 
 		json_array_extend(apps, value_at(group, "apps"));
@@ -109,10 +108,7 @@ static const json_t *first_user(const json_t *definitions, const char *secret)
 /* Adds the state's secrets that one of the definitions uses. */
 static void add_secrets(json_t *secrets, const json_t *state, const json_t *definitions)
 {
-	const char *name;
-	json_t *secret;
-
-	json_object_foreach (value_at(state, SECRETS), name, secret)
+	DOC_MEMBERS (value_at(state, SECRETS), name, secret)
 		if (json_object_get(secrets, name) == NULL && first_user(definitions, name) != NULL)
 			json_object_set(secrets, name, secret);
 }
@@ -207,10 +203,8 @@ static bool keeps_data(const struct restore_plan *p, const struct restore_facts 
 		       const json_t *definition)
 {
 	json_auto_t *uses = shared_volumes_of(definition);
-	const char *use;
-	json_t *set;
 
-	json_object_foreach (uses, use, set)
+	DOC_MEMBERS (uses, use, set)
 		if (restore_plan_action(p, value_str(doc_find(value_at(f->backup, "sets"), "set",
 							      json_string_value(set)),
 						     "id")) == RESTORE_KEEP_DATA)
@@ -222,13 +216,11 @@ static bool keeps_data(const struct restore_plan *p, const struct restore_facts 
 static void plan_secrets(struct restore_plan *p, const struct restore_facts *f)
 {
 	json_auto_t *all = services_and_jobs(f->present), *staying = json_array();
-	const char *name;
-	json_t *secret;
 
 	DOC_EACH (each, all)
 		if (!covers_definition(f->only, each.at) || keeps_data(p, f, each.at))
 			json_array_append(staying, each.at);
-	json_object_foreach (value_at(f->backup, SECRETS), name, secret) {
+	DOC_MEMBERS (value_at(f->backup, SECRETS), name, secret) {
 		const json_t *today = json_object_get(value_at(f->present, SECRETS), name);
 
 		if (today == NULL || value_is(today, "data", value_str(secret, "data")))
@@ -247,12 +239,10 @@ struct restore_plan restore_plan_make(const struct restore_facts *f)
 	json_auto_t *services = backup_state_members(f->backup),
 		    *present = backup_state_services(f->present);
 	struct restore_plan p = { 0 };
-	json_t *service;
-	const char *id;
 
-	json_object_foreach (services, id, service)
+	DOC_MEMBERS (services, id, service)
 		add_service(&p, id, action_for(f, service));
-	json_object_foreach (value_at(f->backup, "groups") != NULL ? present : NULL, id, service)
+	DOC_MEMBERS (value_at(f->backup, "groups") != NULL ? present : NULL, id, service)
 		if (restore_covers(f->only, id) && !backup_service_is_pod(service) &&
 		    json_object_get(services, id) == NULL)
 			add_service(&p, id, RESTORE_REMOVE);

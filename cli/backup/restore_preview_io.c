@@ -50,13 +50,11 @@ static int check_machines(struct remote *r, const json_t *holder)
 {
 	const char *id = value_str(holder, "id");
 	json_auto_t *instances = NULL;
-	const char *path;
-	json_t *volume;
 
 	if (service_volumes_list(r, holder, &instances) != 0)
 		return r->err.code;
 	DOC_EACH (instance, instances) {
-		json_object_foreach (instance.at, path, volume) {
+		DOC_MEMBERS (instance.at, path, volume) {
 			if (!service_volume_exists(r, volume))
 				return pk_err_set(&r->err, PK_ESTATE,
 						  "a volume of %s is on %s, which does not answer. "

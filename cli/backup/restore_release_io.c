@@ -45,10 +45,8 @@ static int check_still_empty(struct restore *job, const json_t *unit)
 {
 	pk_strs_auto_t with_data = PK_STRS_INIT;
 	int rc = service_volumes_owners(job->r, &with_data);
-	const char *set;
-	json_t *id;
 
-	json_object_foreach (value_at(unit, "fills"), set, id)
+	DOC_MEMBERS (value_at(unit, "fills"), set, id)
 		if (restore_plan_action(&job->plan, json_string_value(id)) == RESTORE_FILL &&
 		    pk_strs_has(&with_data, set))
 			rc = pk_err_set(&job->r->err, PK_ESTATE,

@@ -31,10 +31,7 @@ static int remove_app(struct remote *r, const json_t *app)
 /* Returns whether the group has a pod, which must not go with it. */
 static bool must_stay(const char *group, json_t *services)
 {
-	json_t *service;
-	const char *id;
-
-	json_object_foreach (services, id, service)
+	DOC_MEMBERS (services, id, service)
 		if (service_is_within(id, group) && backup_service_is_pod(service))
 			return true;
 	return false;
@@ -44,15 +41,13 @@ static int remove_others(struct restore *job, const json_t *groups)
 {
 	json_auto_t *present_groups = backup_state_groups(job->present);
 	json_auto_t *present = backup_state_services(job->present);
-	const char *id;
-	json_t *each;
 
-	json_object_foreach (present, id, each)
+	DOC_MEMBERS (present, id, each)
 		if (restore_plan_action(&job->plan, id) == RESTORE_REMOVE &&
 		    !restore_units_list(job->units, "request.remove", id) &&
 		    remove_app(job->r, each) != 0)
 			return pk_err_wrap(&job->r->err, "removing %s", id);
-	json_object_foreach (present_groups, id, each)
+	DOC_KEYS (present_groups, id)
 		if (restore_covers(&job->only, id) && json_object_get(groups, id) == NULL &&
 		    !must_stay(id, present) && delete_from(job->r, "groups", id) != 0)
 			return pk_err_wrap(&job->r->err, "removing %s", id);
@@ -93,10 +88,8 @@ static int put_service(struct remote *r, const json_t *service)
 static int put_ready(struct restore *job, const json_t *groups, json_t *left, json_t *waiting)
 {
 	json_auto_t *held = json_copy(waiting), *ready = json_array();
-	json_t *service;
-	const char *id;
 
-	json_object_foreach (left, id, service) {
+	DOC_MEMBERS (left, id, service) {
 		if (json_object_get(held, id) != NULL || backup_depends_on(groups, service, held))
 			json_object_set(held, id, service);
 		else
@@ -162,8 +155,6 @@ static int put_unit(struct restore *job, size_t index, json_t *left)
 	const json_t *unit = json_array_get(job->units, index);
 	struct remote *r = job->r;
 	int rc = restore_release(job, unit);
-	const char *id;
-	json_t *member;
 
 	if (rc == PK_ECLOSED)
 		return pk_err_set(
@@ -179,7 +170,7 @@ static int put_unit(struct restore *job, size_t index, json_t *left)
 		leave_out(job, unit);
 	DOC_EACH (removed, rc == 0 ? value_at(unit, "request.remove") : NULL)
 		cli_say("%s is not in the backup, and is removed.", json_string_value(removed.at));
-	json_object_foreach (value_at(unit, "members"), id, member)
+	DOC_KEYS (value_at(unit, "members"), id)
 		json_object_del(left, id);
 	return 0;
 }
@@ -203,10 +194,8 @@ static int put_services(struct restore *job, const json_t *groups, json_t *left)
 void restore_divide(struct restore *job)
 {
 	json_auto_t *members = backup_state_members(job->state);
-	const char *id;
-	json_t *member;
 
-	json_object_foreach (members, id, member) {
+	DOC_MEMBERS (members, id, member) {
 		if (restore_plan_action(&job->plan, id) != RESTORE_STOPPED)
 			continue;
 		job->refused++;

@@ -83,10 +83,8 @@ static void add_member(const struct restore_scope *s, json_t *unit, json_t *memb
 static json_t *sharing_group(const struct restore_scope *s, const json_t *member)
 {
 	json_auto_t *uses = shared_volumes_of(member);
-	const char *use;
-	json_t *set;
 
-	json_object_foreach (uses, use, set)
+	DOC_MEMBERS (uses, use, set)
 		if (doc_find(value_at(s->state, "sets"), "set", json_string_value(set)) != NULL)
 			return parent_of(json_string_value(set));
 	return value_flag(member, "shared") ? parent_of(value_str(member, "set")) : NULL;
@@ -125,10 +123,8 @@ static json_t *project_unit(json_t *units, const json_t *project)
 static void complete_project(const struct restore_scope *s, json_t *unit, const json_t *project)
 {
 	json_auto_t *present = backup_state_services(s->present);
-	const char *id;
-	json_t *service;
 
-	json_object_foreach (present, id, service)
+	DOC_MEMBERS (present, id, service)
 		if (is_of_project(service, value_str(project, "id")) &&
 		    restore_plan_action(s->plan, id) == RESTORE_REMOVE)
 			add_to_request(unit, "remove", json_string(id));
@@ -139,10 +135,8 @@ static void complete_project(const struct restore_scope *s, json_t *unit, const 
 json_t *restore_units(const struct restore_scope *s)
 {
 	json_auto_t *members = backup_state_members(s->state), *units = json_object();
-	const char *id;
-	json_t *member;
 
-	json_object_foreach (members, id, member) {
+	DOC_MEMBERS (members, id, member) {
 		const json_t *own = NULL;
 
 		DOC_EACH (project, value_at(s->state, "releases"))
@@ -160,10 +154,8 @@ json_t *restore_units(const struct restore_scope *s)
 json_t *restore_units_within(const struct restore_scope *s, const json_t *project)
 {
 	json_auto_t *units = json_object();
-	const char *id;
-	json_t *member;
 
-	json_object_foreach (value_at(project, "members"), id, member)
+	DOC_MEMBERS (value_at(project, "members"), id, member)
 		add_by_volumes(s, units, member);
 	return doc_values(units);
 }

@@ -25,13 +25,10 @@
 /* Replaces the content of `saved` by the snapshots of each instance. */
 static int copy_all(struct scheduled_run *run, const json_t *instances, json_t *saved)
 {
-	const char *path;
-	json_t *volume;
-
 	json_array_clear(saved);
 	DOC_EACH (instance, instances) {
 		json_array_append_new(saved, json_object());
-		json_object_foreach (instance.at, path, volume) {
+		DOC_MEMBERS (instance.at, path, volume) {
 			json_t *snapshot = NULL;
 
 			if (repository_save_volume(&run->restic, run->state, volume, &snapshot) !=
@@ -160,12 +157,9 @@ static int start_service(struct remote *r, const char *id, int64_t instances)
 
 int scheduled_run_start_services(struct scheduled_run *run)
 {
-	json_t *instances;
-	const char *id;
-
 	if (json_object_size(run->stopped) == 0)
 		return 0;
-	json_object_foreach (run->stopped, id, instances)
+	DOC_MEMBERS (run->stopped, id, instances)
 		if (start_service(run->r, id, json_integer_value(instances)) != 0)
 			return pk_err_wrap(&run->r->err, "%s is still stopped", id);
 	json_object_clear(run->stopped);

@@ -29,14 +29,12 @@ static int read_status(struct remote *r, json_t **status)
 static void print_schedule(const json_t *status, const json_t *schedule)
 {
 	pk_buf_auto_t text = PK_BUF_INIT;
-	const char *period;
-	json_t *count;
 
 	if (value_at(schedule, "repository") != NULL)
 		cli_say("repository  %s", value_str(schedule, "repository"));
 	cli_say("every       %s, next at %s", trouble_span(value_int(schedule, "everyMs")).text,
 		stamp_time(value_int(status, "nextAt")).text);
-	json_object_foreach (value_at(schedule, "keep"), period, count)
+	DOC_MEMBERS (value_at(schedule, "keep"), period, count)
 		pk_buf_printf(&text, "%s%s=%d", text.len > 0 ? "," : "", period,
 			      (int)json_integer_value(count));
 	cli_say("keep        %s", pk_buf_str(&text));
@@ -56,10 +54,7 @@ static void print_schedule(const json_t *status, const json_t *schedule)
 
 static void print_services(const json_t *status)
 {
-	const char *id;
-	json_t *each;
-
-	json_object_foreach (value_at(status, "services"), id, each) {
+	DOC_MEMBERS (value_at(status, "services"), id, each) {
 		if (value_int(each, "goodAt") != 0)
 			cli_say("saved       %s at %s", id,
 				stamp_time(value_int(each, "goodAt")).text);
@@ -168,14 +163,13 @@ static int check_choice(const json_t *state, const json_t *schedule, struct pk_e
 
 static void say_stops(json_t *members, const json_t *holder)
 {
-	const char *id, *set = value_str(holder, "set");
-	json_t *service;
+	const char *set = value_str(holder, "set");
 
 	if (!backup_is_set(holder) && value_at(holder, "labels." PREPARE_LABEL) == NULL)
 		cli_say("Each backup stops %s for the last copy, because it has no "
 			"label " PREPARE_LABEL ".",
 			value_str(holder, "id"));
-	json_object_foreach (value_flag(holder, "shared") ? members : NULL, id, service)
+	DOC_MEMBERS (value_flag(holder, "shared") ? members : NULL, id, service)
 		if (backup_service_shares(service, set))
 			cli_say("Each backup stops %s for the last copy, because it shares %s.", id,
 				set);
@@ -274,10 +268,7 @@ static int run_what_is_due(struct remote *r, const char *machine, const json_t *
 
 static int check_whole(struct remote *r, const json_t *status)
 {
-	const char *id;
-	json_t *each;
-
-	json_object_foreach (value_at(status, "services"), id, each)
+	DOC_MEMBERS (value_at(status, "services"), id, each)
 		if (value_at(each, "error") != NULL)
 			return pk_err_set(&r->err, PK_ESTATE,
 					  "the backup is partial, because the volumes of %s are "

@@ -69,10 +69,9 @@ int scheduled_run_report(struct scheduled_run *run, const char *holding)
 
 static int report_services(struct scheduled_run *run)
 {
-	json_t *saved = json_array(), *snapshots;
-	const char *id;
+	json_t *saved = json_array();
 
-	json_object_foreach (value_at(run->state, "volumes"), id, snapshots)
+	DOC_KEYS (value_at(run->state, "volumes"), id)
 		json_array_append_new(saved, json_string(id));
 	return send_report(
 		run, PROGRESS,

@@ -39,10 +39,7 @@ static void add_default(const struct adapted_service *s, const char *key, const 
 
 bool adapt_needs_engine(const json_t *keys)
 {
-	const char *name;
-	json_t *ignored;
-
-	json_object_foreach (value_at(keys, "sysctls"), name, ignored)
+	DOC_KEYS (value_at(keys, "sysctls"), name)
 		if (strstr(name, "net.") != name)
 			return true;
 	return value_count(keys, "group_add") > 0 || value_flag(keys, "x-paddock.engine");
@@ -138,10 +135,7 @@ static void allow_slow_answers(const struct adapted_service *s)
 
 static bool has_external_network(const struct adapted_service *s)
 {
-	const char *name;
-	json_t *ignored;
-
-	json_object_foreach (value_at(s->keys, "networks"), name, ignored)
+	DOC_KEYS (value_at(s->keys, "networks"), name)
 		if (service_network_is_external(
 			    json_object_get(value_at(s->release->model, "networks"), name)))
 			return true;
@@ -153,10 +147,8 @@ static json_t *find_neighbours(const struct adapted_service *s)
 {
 	json_auto_t *paths = json_array();
 	bool excludes = false;
-	const char *path;
-	json_t *member;
 
-	json_object_foreach (s->release->members, path, member) {
+	DOC_MEMBERS (s->release->members, path, member) {
 		const json_t *keys = release_keys_of(s->release, member);
 
 		if (service_shares_network(s->keys, keys))
@@ -171,10 +163,8 @@ static json_t *find_neighbours(const struct adapted_service *s)
 static json_t *neighbours_of(const struct adapted_service *s)
 {
 	pk_buf_auto_t networks = PK_BUF_INIT;
-	const char *name;
-	json_t *ignored;
 
-	json_object_foreach (value_at(s->keys, "networks"), name, ignored)
+	DOC_KEYS (value_at(s->keys, "networks"), name)
 		pk_buf_printf(&networks, "%zu:%s", strlen(name), name);
 	json_t *paths = json_object_get(s->neighbours, pk_buf_str(&networks));
 
@@ -263,11 +253,10 @@ static void complete(const struct adapted_service *s)
 /* Returns the owned set of the services whose health another one waits for. */
 static json_t *awaited_healthy(const json_t *model)
 {
-	json_t *names = json_object(), *service, *dependency;
-	const char *ignored, *name;
+	json_t *names = json_object();
 
-	json_object_foreach (value_at(model, "services"), ignored, service)
-		json_object_foreach (value_at(service, "depends_on"), name, dependency)
+	DOC_MEMBERS (value_at(model, "services"), ignored, service)
+		DOC_MEMBERS (value_at(service, "depends_on"), name, dependency)
 			if (value_is(dependency, "condition", "service_healthy"))
 				value_set_add(names, name);
 	return names;
@@ -279,10 +268,8 @@ void adapt_release(struct release *r, struct project *p, const struct adapt_inpu
 	json_auto_t *awaited = awaited_healthy(r->model), *neighbours = json_object();
 	struct adapted_service *all = pk_alloc((json_object_size(r->members) + 1) * sizeof(*all)),
 			       *s = all;
-	const char *path;
-	json_t *member;
 
-	json_object_foreach (r->members, path, member) {
+	DOC_MEMBERS (r->members, path, member) {
 		*s = (struct adapted_service){ .project = p,
 					       .release = r,
 					       .in = in,

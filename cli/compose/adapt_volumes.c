@@ -27,8 +27,7 @@ static void add_path(json_t *set, const char *text)
 static json_t *uncovered_paths(const struct adapted_service *s, const json_t *definition,
 			       json_t *wanted, json_t *covered)
 {
-	json_t *paths = json_object(), *ignored;
-	const char *path;
+	json_t *paths = json_object();
 
 	DOC_EACH (each, value_at(s->image, "volumes"))
 		add_path(paths, json_is_string(each.at) ? json_string_value(each.at) : "/");
@@ -36,7 +35,7 @@ static json_t *uncovered_paths(const struct adapted_service *s, const json_t *de
 	add_path(covered, "/");
 	DOC_EACH (file, value_at(definition, "files"))
 		add_path(covered, value_str(file.at, "path"));
-	json_object_foreach (covered, path, ignored)
+	DOC_KEYS (covered, path)
 		json_object_del(paths, path);
 	return paths;
 }
@@ -78,10 +77,9 @@ void adapt_remove_temporary(const struct adapted_service *s, const char *path)
 /* A release records what it has learned of its images. */
 static bool was_inspected(const struct adapted_service *s)
 {
-	const char *image = value_str(s->earlier, "container.docker.image"), *name;
-	json_t *facts;
+	const char *image = value_str(s->earlier, "container.docker.image");
 
-	json_object_foreach (value_at(s->in->before, "release.images"), name, facts)
+	DOC_MEMBERS (value_at(s->in->before, "release.images"), name, facts)
 		if (strcmp(name, image) == 0 || value_is(facts, "pinned", image))
 			return true;
 	return false;
@@ -114,10 +112,9 @@ static void check_temporary(const struct adapted_service *s)
 	bool may_lose = keeps_unnamed(s) && value_int(s->earlier, "instances") > 0 &&
 			!was_inspected(s) && !s->in->may_empty_unnamed;
 	json_auto_t *paths = may_lose ? temporary_paths(s) : NULL;
-	const char *path, *id = value_str(s->earlier, "id");
-	json_t *ignored;
+	const char *id = value_str(s->earlier, "id");
 
-	json_object_foreach (paths, path, ignored)
+	DOC_KEYS (paths, path)
 		project_problem(s->project, keys_place(s->keys, "image"),
 				"%s has its data at %s inside its container, and would start "
 				"without it: save it with paddock cp %s:%s DIR, and add --upgrade",
@@ -180,10 +177,8 @@ static void add_written(struct volume_plan *plan, const struct adapted_service *
 static void add_unnamed(struct volume_plan *plan, const struct adapted_service *s)
 {
 	json_auto_t *paths = keeps_unnamed(s) ? unnamed_paths(s) : NULL;
-	const char *path;
-	json_t *ignored;
 
-	json_object_foreach (paths, path, ignored) {
+	DOC_KEYS (paths, path) {
 		if (value_flag(s->definition, "everyMachine"))
 			project_problem(
 				s->project, keys_place(s->keys, "deploy"),

@@ -10,15 +10,14 @@
 
 static void interpolate(struct source *s, json_t *value)
 {
-	const char *text = json_string_value(value), *key;
-	json_t *member;
+	const char *text = json_string_value(value);
 
 	if (text != NULL && strchr(text, '$') != NULL) {
 		json_auto_t *filled = variables_expand(s->project, source_place(s), text, NULL);
 
 		json_string_set(value, json_string_value(filled));
 	}
-	json_object_foreach (value, key, member) {
+	DOC_MEMBERS (value, key, member) {
 		size_t mark = source_enter(s, key);
 
 		interpolate(s, member);
@@ -47,20 +46,15 @@ static void remove_path(json_t *object, const char *path)
 static void remove_tagged(const struct source *s, const char *prefix, json_t *base)
 {
 	size_t len = strlen(prefix);
-	const char *path;
-	json_t *tag;
 
-	json_object_foreach (s->marks.tags, path, tag)
+	DOC_KEYS (s->marks.tags, path)
 		if (strncmp(path, prefix, len) == 0 && path[len] == *YAML_DOC_STEP)
 			remove_path(base, path + len);
 }
 
 static json_t *read_file(struct source *s)
 {
-	const char *path;
-	json_t *tag;
-
-	json_object_foreach (s->marks.tags, path, tag) {
+	DOC_MEMBERS (s->marks.tags, path, tag) {
 		size_t mark = source_enter(s, path + 1);
 
 		if (strcmp(json_string_value(tag), "!reset") == 0)
@@ -118,13 +112,10 @@ static json_t *extended(struct source *s, const json_t *file, const char *name, 
 /* Gives each variable of `environment` that has no value the project's value. */
 static void inherit_variables(const struct project *p, json_t *services)
 {
-	const char *ignored, *name;
-	json_t *service, *value;
-
-	json_object_foreach (services, ignored, service) {
+	DOC_MEMBERS (services, ignored, service) {
 		json_t *environment = value_at(service, "environment");
 
-		json_object_foreach (environment, name, value)
+		DOC_MEMBERS (environment, name, value)
 			if (json_is_null(value))
 				json_object_set(environment, name,
 						json_object_get(p->variables, name));
@@ -136,15 +127,14 @@ static void add_inclusions(struct project *p, const json_t *file, json_t *model,
 static void merge_file(struct source *s, json_t *model, json_t *included)
 {
 	json_auto_t *file = read_file(s);
-	json_t *services = value_at(file, "services"), *service;
-	const char *name;
+	json_t *services = value_at(file, "services");
 
 	if (json_object_size(services) > PROJECT_SERVICES_MAX) {
 		SOURCE_PROBLEM(s, "a file may have %d services: divide it into projects",
 			       PROJECT_SERVICES_MAX);
 		return;
 	}
-	json_object_foreach (services, name, service)
+	DOC_MEMBERS (services, name, service)
 		if (value_at(service, "extends") != NULL)
 			json_object_set_new(services, name, extended(s, file, name, 0));
 	add_inclusions(s->project, file, model, included);
@@ -213,11 +203,9 @@ static void add_inclusions(struct project *p, const json_t *file, json_t *model,
 {
 	DOC_EACH (inclusion, value_at(file, "include")) {
 		json_auto_t *part = json_object();
-		const char *name;
-		json_t *service;
 
 		read_inclusion(p, inclusion.at, part, seen);
-		json_object_foreach (value_at(part, "services"), name, service) {
+		DOC_MEMBERS (value_at(part, "services"), name, service) {
 			const json_t *twin = json_object_get(value_at(model, "services"), name);
 
 			if (twin != NULL)
@@ -307,10 +295,9 @@ static void settle_dependencies(struct project *p, const json_t *services, json_
 /* Removes the networks, volumes, secrets or configs that no service uses, and refuses undeclared ones. */
 static void keep_used(struct project *p, json_t *model, const char *kind)
 {
-	json_t *declared = value_at(model, kind), *used = json_object(), *service, *use;
-	const char *ignored, *name;
+	json_t *declared = value_at(model, kind), *used = json_object();
 
-	json_object_foreach (value_at(model, "services"), ignored, service) {
+	DOC_MEMBERS (value_at(model, "services"), ignored, service) {
 		json_auto_t *uses = json_object();
 
 		json_object_update(uses, value_at(service, kind));
@@ -318,7 +305,7 @@ static void keep_used(struct project *p, json_t *model, const char *kind)
 			if (*value_str(each.at, "source") != '\0' &&
 			    !value_is(each.at, "type", "bind"))
 				json_object_set(uses, value_str(each.at, "source"), each.at);
-		json_object_foreach (uses, name, use)
+		DOC_MEMBERS (uses, name, use)
 			if (json_object_set(used, name, json_object_get(declared, name)) != 0)
 				project_problem(
 					p, keys_place(use, "source"),
@@ -359,9 +346,8 @@ static json_t *name_project(struct project *p, const struct source *files, size_
 json_t *compose_read(struct project *p, struct source *files, size_t count)
 {
 	static const char *const kinds[] = { "networks", "volumes", "secrets", "configs" };
-	json_t *model = json_object(), *name = name_project(p, files, count, model), *service;
+	json_t *model = json_object(), *name = name_project(p, files, count, model);
 	json_auto_t *included = json_object();
-	const char *ignored;
 
 	json_object_set(p->variables, "COMPOSE_PROJECT_NAME", name);
 	for (size_t i = 0; i < count; i++)
@@ -371,7 +357,7 @@ json_t *compose_read(struct project *p, struct source *files, size_t count)
 	json_t *services = value_at(model, "services");
 	apply_profiles(p, services);
 	inherit_variables(p, services);
-	json_object_foreach (services, ignored, service) {
+	DOC_MEMBERS (services, ignored, service) {
 		fold_files(p, service, "env_file", "environment");
 		project_count_value(p, value_at(service, "environment"));
 		fold_files(p, service, "label_file", "labels");

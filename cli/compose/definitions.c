@@ -85,10 +85,8 @@ static void read_any(struct release *r, struct source *s, const char *group, jso
 static void read_group(struct release *r, struct source *s, const char *group, json_t *v)
 {
 	json_auto_t *lists = json_pack("[ssss]", "apps", "pods", "jobs", "groups");
-	const char *key;
-	json_t *member;
 
-	json_object_foreach (v, key, member) {
+	DOC_MEMBERS (v, key, member) {
 		size_t mark = source_enter(s, key);
 
 		if (value_lists(lists, key))
@@ -171,8 +169,6 @@ void release_from_definitions(struct release *r, struct project *p, struct sourc
 			      size_t count)
 {
 	pk_text_auto_t *name = p->options->name != NULL ? pk_strdup(p->options->name) : NULL;
-	const char *path;
-	json_t *member;
 
 	for (size_t i = 0; i < count && name == NULL; i++)
 		name = name_within(files[i].document);
@@ -183,6 +179,6 @@ void release_from_definitions(struct release *r, struct project *p, struct sourc
 			"--profile, --env-file and --no-free-ports apply only to Compose files");
 	for (size_t i = 0; i < count; i++)
 		read_any(r, &files[i], r->group, files[i].document);
-	json_object_foreach (r->members, path, member)
+	DOC_MEMBERS (r->members, path, member)
 		link_member(r, p, path, member);
 }

@@ -70,10 +70,8 @@ struct denial denial_locate(const struct release *r, const char *sentence)
 {
 	pk_text_auto_t *spaced = pk_asprintf(" %s", sentence);
 	struct denial found = { 0 };
-	const char *path;
-	json_t *member;
 
-	json_object_foreach (r->members, path, member)
+	DOC_MEMBERS (r->members, path, member)
 		if (says(spaced, "", path) || says(spaced, "", value_str(member, "definition.id")))
 			found = locate_in_service(member, release_keys_of(r, member), spaced);
 	return found;

@@ -7,14 +7,13 @@
 
 static bool mentions(const json_t *value, const char *address)
 {
-	const char *text = json_string_value(value), *key;
-	json_t *member;
+	const char *text = json_string_value(value);
 
 	for (const char *at = text; at != NULL && (at = strstr(at, address)) != NULL; at++)
 		if ((at == text || !isdigit((unsigned char)at[-1])) &&
 		    !isdigit((unsigned char)at[strlen(address)]))
 			return true;
-	json_object_foreach ((json_t *)value, key, member)
+	DOC_MEMBERS (value, key, member)
 		if (mentions(member, address))
 			return true;
 	DOC_EACH (item, value)
@@ -49,11 +48,8 @@ static void judge(const struct release *r, struct project *p, const char *networ
 
 void fixed_addresses_judge(const struct release *r, struct project *p)
 {
-	const char *name, *network;
-	json_t *service, *attachment;
-
-	json_object_foreach (value_at(r->model, "services"), name, service) {
-		json_object_foreach (value_at(service, "networks"), network, attachment) {
+	DOC_MEMBERS (value_at(r->model, "services"), name, service) {
+		DOC_MEMBERS (value_at(service, "networks"), network, attachment) {
 			judge(r, p, network, attachment, "ipv4_address");
 			judge(r, p, network, attachment, "ipv6_address");
 		}

@@ -129,8 +129,7 @@ static json_t *read_list(struct source *s, const struct compose_key *key, json_t
 static json_t *read_pairs(struct source *s, json_t *in)
 {
 	json_auto_t *list = json_is_array(in) ? read_list(s, &any_text, in) : NULL;
-	json_t *pairs = json_object(), *value;
-	const char *name;
+	json_t *pairs = json_object();
 
 	if (list == NULL && !json_is_object(in))
 		SOURCE_PROBLEM(s, "write a mapping, or a list of NAME=VALUE");
@@ -141,7 +140,7 @@ static json_t *read_pairs(struct source *s, json_t *in)
 		json_object_setn_new(pairs, pair, len,
 				     pair[len] == '=' ? json_string(pair + len + 1) : json_null());
 	}
-	json_object_foreach (in, name, value) {
+	DOC_MEMBERS (in, name, value) {
 		size_t mark = source_enter(s, name);
 
 		json_object_set_new(pairs, name,
@@ -196,13 +195,12 @@ static json_t *read_list(struct source *s, const struct compose_key *key, json_t
 static json_t *read_named(struct source *s, const struct compose_key *key, json_t *in)
 {
 	json_auto_t *names = json_is_object(in) ? NULL : read_list(s, &any_text, in);
-	json_t *named = json_object(), *value;
-	const char *name;
+	json_t *named = json_object();
 
 	DOC_EACH (each, names)
 		json_object_set_new(named, json_string_value(each.at),
 				    read_one(s, key, json_null()));
-	json_object_foreach (in, name, value) {
+	DOC_MEMBERS (in, name, value) {
 		size_t mark = source_enter(s, name);
 
 		json_object_set_new(named, name, read_one(s, key, value));
@@ -229,12 +227,11 @@ static void refuse_unknown(struct source *s, const struct compose_key *keys, con
 json_t *keys_read(struct source *s, const struct compose_key *keys, json_t *in)
 {
 	json_t *places = json_pack("{so}", KEYS_PLACES, value_string(source_place(s)));
-	json_t *out = json_pack("{so}", KEYS_PLACES, places), *value;
-	const char *name;
+	json_t *out = json_pack("{so}", KEYS_PLACES, places);
 
 	if (!json_is_object(in) && !json_is_null(in))
 		SOURCE_PROBLEM(s, "write a mapping, with keys such as %s", keys->name);
-	json_object_foreach (in, name, value) {
+	DOC_MEMBERS (in, name, value) {
 		const struct compose_key *key = find_key(keys, name);
 		size_t mark = source_enter(s, name);
 
@@ -267,8 +264,6 @@ static char *identity_of(const struct compose_key *key, json_t *item)
 static void merge_lists(const struct compose_key *key, json_t *base, json_t *later)
 {
 	json_auto_t *unique = json_object();
-	const char *ignored;
-	json_t *item;
 
 	json_array_extend(base, later);
 	DOC_EACH (each, base) {
@@ -277,16 +272,13 @@ static void merge_lists(const struct compose_key *key, json_t *base, json_t *lat
 		json_object_set(unique, identity, each.at);
 	}
 	json_array_clear(base);
-	json_object_foreach (unique, ignored, item)
+	DOC_MEMBERS (unique, ignored, item)
 		json_array_append(base, item);
 }
 
 void keys_merge(const struct compose_key *keys, json_t *base, json_t *later)
 {
-	const char *name, *inner;
-	json_t *value, *member;
-
-	json_object_foreach (later, name, value) {
+	DOC_MEMBERS (later, name, value) {
 		const struct compose_key *key = find_key(keys, name);
 
 		if (key == NULL || key->type == KEY_PAIRS)
@@ -298,7 +290,7 @@ void keys_merge(const struct compose_key *keys, json_t *base, json_t *later)
 		else if (key->shape == KEY_ONE)
 			keys_merge(key->keys, value_ensure(base, name, json_object()), value);
 		else
-			json_object_foreach (value, inner, member)
+			DOC_MEMBERS (value, inner, member)
 				keys_merge(key->keys,
 					   value_ensure(value_ensure(base, name, json_object()),
 							inner, json_object()),
@@ -310,10 +302,7 @@ void keys_merge(const struct compose_key *keys, json_t *base, json_t *later)
 
 void keys_judge(struct project *p, const struct compose_key *keys, const json_t *object)
 {
-	const char *name, *inner;
-	json_t *value, *member;
-
-	json_object_foreach ((json_t *)object, name, value) {
+	DOC_MEMBERS (object, name, value) {
 		const struct compose_key *key = find_key(keys, name);
 
 		if (key == NULL || (key->is_on ? json_is_true(value) : json_is_false(value)))
@@ -329,7 +318,7 @@ void keys_judge(struct project *p, const struct compose_key *keys, const json_t 
 			keys_judge(p, key->keys, value);
 		DOC_EACH (item, value)
 			keys_judge(p, key->keys, item.at);
-		json_object_foreach (key->shape == KEY_NAMED ? value : NULL, inner, member)
+		DOC_MEMBERS (key->shape == KEY_NAMED ? value : NULL, inner, member)
 			keys_judge(p, key->keys, member);
 	}
 }

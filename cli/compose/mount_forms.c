@@ -6,10 +6,9 @@
 /* Returns owned: the source of each mount -> the number of its mounts. */
 static json_t *count_sources(json_t *services)
 {
-	json_t *counts = json_object(), *service;
-	const char *name;
+	json_t *counts = json_object();
 
-	json_object_foreach (services, name, service) {
+	DOC_MEMBERS (services, name, service) {
 		DOC_EACH (mount, value_at(service, "volumes")) {
 			json_t *count = value_ensure(counts, value_str(mount.at, "source"),
 						     json_integer(0));
@@ -86,9 +85,7 @@ static void simplify_service(struct project *p, const json_t *counts, json_t *se
 void mount_forms_simplify(struct project *p, json_t *model)
 {
 	json_auto_t *counts = count_sources(value_at(model, "services"));
-	const char *name;
-	json_t *service;
 
-	json_object_foreach (value_at(model, "services"), name, service)
+	DOC_MEMBERS (value_at(model, "services"), name, service)
 		simplify_service(p, counts, service, value_at(model, "volumes"));
 }

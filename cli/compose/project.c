@@ -76,10 +76,7 @@ bool project_count(struct project *p, size_t bytes)
 
 bool project_count_value(struct project *p, const json_t *value)
 {
-	const char *key;
-	json_t *member;
-
-	json_object_foreach ((json_t *)value, key, member)
+	DOC_MEMBERS (value, key, member)
 		if (!project_count(p, strlen(key)) || !project_count_value(p, member))
 			return false;
 	DOC_EACH (item, value)

@@ -81,11 +81,10 @@ static void add_needs(const struct release *r, const char *path, json_t *set)
 static json_t *migration_of(const struct release *r, const char *path, const json_t *member)
 {
 	json_auto_t *all = json_object();
-	json_t *needs = json_array(), *ignored;
-	const char *need;
+	json_t *needs = json_array();
 
 	add_needs(r, path, all);
-	json_object_foreach (all, need, ignored)
+	DOC_KEYS (all, need)
 		if (!value_is(json_object_get(r->members, need), "kind", "jobs"))
 			json_array_append_new(needs, json_string(need));
 	return json_pack("{sO so sO*}", "job", value_at(member, "definition.id"), "needs", needs,
@@ -94,20 +93,19 @@ static json_t *migration_of(const struct release *r, const char *path, const jso
 
 json_t *release_render(const struct release *r)
 {
-	json_t *group = json_pack("{ss}", "id", r->group), *member;
-	const char *path;
+	json_t *group = json_pack("{ss}", "id", r->group);
 
-	json_object_foreach (r->members, path, member) {
+	DOC_MEMBERS (r->members, path, member) {
 		json_array_append(value_ensure(group, value_str(member, "kind"), json_array()),
 				  value_at(member, "definition"));
 		if (value_flag(member, "once"))
 			json_array_append_new(value_ensure(group, "migrations", json_array()),
 					      migration_of(r, path, member));
 	}
-	json_object_foreach (r->volumes, path, member)
+	DOC_MEMBERS (r->volumes, path, member)
 		json_array_append(value_ensure(group, "volumes", json_array()),
 				  value_at(member, "definition"));
-	json_object_foreach (r->imports, path, member)
+	DOC_MEMBERS (r->imports, path, member)
 		json_array_append_new(
 			value_ensure(group, "fill", json_array()),
 			json_pack("{ss sO}", "id", path, "slots", value_at(member, "slots")));
@@ -121,10 +119,7 @@ json_t *release_keys_of(const struct release *r, const json_t *member)
 
 bool release_has_pinned(const struct release *r)
 {
-	const char *path;
-	json_t *member;
-
-	json_object_foreach (r->members, path, member)
+	DOC_MEMBERS (r->members, path, member)
 		if (value_flag(member, "pinned"))
 			return true;
 	return false;
@@ -132,10 +127,7 @@ bool release_has_pinned(const struct release *r)
 
 static void pin(json_t *members, const char *host)
 {
-	const char *path;
-	json_t *member;
-
-	json_object_foreach (members, path, member) {
+	DOC_MEMBERS (members, path, member) {
 		if (!value_flag(member, "pinned"))
 			continue;
 		if (value_is(member, "kind", "jobs"))
@@ -190,10 +182,9 @@ static void visit(const struct release *r, struct project *p, const char *path, 
 static void sort_members(struct release *r, struct project *p)
 {
 	json_auto_t *seen = json_object();
-	json_t *sorted = json_object(), *member;
-	const char *path;
+	json_t *sorted = json_object();
 
-	json_object_foreach (r->members, path, member)
+	DOC_KEYS (r->members, path)
 		visit(r, p, path, seen, sorted);
 	json_decref(r->members);
 	r->members = sorted;

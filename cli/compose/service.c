@@ -74,18 +74,12 @@ static void add_command(struct compose_service *s)
 /* A name without a value is left out, or gets `unset`, which is borrowed. */
 static void add_pairs(json_t *into, json_t *pairs, json_t *unset)
 {
-	const char *name;
-	json_t *value;
-
-	json_object_foreach (pairs, name, value)
+	DOC_MEMBERS (pairs, name, value)
 		json_object_set(into, name, json_is_null(value) ? unset : value);
 }
 
 static void add_options(struct compose_service *s)
 {
-	const char *name;
-	json_t *member;
-
 	for (const struct compose_key *key = compose_service_keys; key->name != NULL; key++) {
 		json_t *value = key->parameter != NULL ? value_at(s->keys, key->name) : NULL;
 
@@ -94,7 +88,7 @@ static void add_options(struct compose_service *s)
 			service_add_parameter(s, key->parameter, keys_text(value));
 		DOC_EACH (item, value)
 			service_add_parameter(s, key->parameter, json_incref(item.at));
-		json_object_foreach (value, name, member)
+		DOC_MEMBERS (value, name, member)
 			service_add_parameter(s, key->parameter,
 					      json_sprintf("%s=%s", name,
 							   json_is_string(member)
@@ -103,7 +97,7 @@ static void add_options(struct compose_service *s)
 	}
 	if (json_is_false(value_at(s->keys, "init")))
 		service_add_parameter(s, "init", json_string("false"));
-	json_object_foreach (value_at(s->keys, "ulimits"), name, member)
+	DOC_MEMBERS (value_at(s->keys, "ulimits"), name, member)
 		service_add_parameter(s, "ulimit",
 				      json_sprintf("%s=%lld:%lld", name,
 						   (long long)value_int(member, "soft"),
@@ -122,15 +116,14 @@ static void add_options(struct compose_service *s)
 
 static void find_jobs(struct translation *t)
 {
-	json_t *services = value_at(t->model, "services"), *service, *dependency;
-	const char *name, *other;
+	json_t *services = value_at(t->model, "services");
 
-	json_object_foreach (services, name, service) {
+	DOC_MEMBERS (services, name, service) {
 		if (value_at(service, "x-paddock.schedule") != NULL)
 			value_ensure(t->jobs, name, json_false());
 		if (value_is(service, "deploy.mode", "replicated-job"))
 			json_object_set_new(t->jobs, name, json_true());
-		json_object_foreach (value_at(service, "depends_on"), other, dependency)
+		DOC_MEMBERS (value_at(service, "depends_on"), other, dependency)
 			if (value_is(dependency, "condition", COMPLETED))
 				json_object_set_new(t->jobs, other, json_true());
 	}
@@ -222,12 +215,8 @@ static void judge_restart(struct compose_service *s)
 
 static void judge_labels(struct compose_service *s)
 {
-	const char *name;
-	json_t *ignored;
-
-	json_object_foreach (
-		value_at(s->keys, "x-paddock.host") == NULL ? value_at(s->app, "labels") : NULL,
-		name, ignored)
+	DOC_KEYS (value_at(s->keys, "x-paddock.host") == NULL ? value_at(s->app, "labels") : NULL,
+		  name)
 		if (strstr(name, "traefik.") == name && strstr(name, ".rule") != NULL)
 			SERVICE_NOTE(s, s->keys, "labels",
 				     "Traefik's labels give %s no host name here: write x-paddock: "
@@ -239,10 +228,7 @@ static void judge_labels(struct compose_service *s)
 
 static void add_dependencies(struct compose_service *s, json_t *member)
 {
-	const char *name;
-	json_t *dependency;
-
-	json_object_foreach (value_at(s->keys, "depends_on"), name, dependency) {
+	DOC_MEMBERS (value_at(s->keys, "depends_on"), name, dependency) {
 		json_t *path = json_object_get(s->all->paths, name);
 
 		if (value_flag(dependency, "restart"))
@@ -299,12 +285,11 @@ void release_from_compose(struct release *r, struct project *p, const json_t *mo
 	json_auto_t *paths = json_object(), *jobs = json_object(), *aliases = json_object();
 	json_auto_t *mounts = json_object();
 	struct translation t = { p, r, model, paths, jobs, aliases, mounts };
-	const char *name, *machine = value_str(model, "x-paddock.machine");
-	json_t *service;
+	const char *machine = value_str(model, "x-paddock.machine");
 
 	release_name(r, p, value_str(model, "name"));
 	keys_judge(p, compose_file_keys, model);
-	json_object_foreach (value_at(model, "services"), name, service) {
+	DOC_MEMBERS (value_at(model, "services"), name, service) {
 		pk_text_auto_t *id = release_id_of(name);
 
 		if (*id == '\0')
@@ -315,7 +300,7 @@ void release_from_compose(struct release *r, struct project *p, const json_t *mo
 	find_jobs(&t);
 	service_assign_aliases(&t);
 	service_index_mounts(&t);
-	json_object_foreach (value_at(model, "services"), name, service)
+	DOC_MEMBERS (value_at(model, "services"), name, service)
 		translate_service(&t, name, service);
 	if (*machine != '\0')
 		release_pin(r, machine);

@@ -60,12 +60,11 @@ static void add_persistent(struct compose_service *s, const json_t *mount, const
 
 static void add_plugin_volume(struct compose_service *s, const json_t *mount, const json_t *volume)
 {
-	json_t *options = json_pack("{ss}", "dvdi/driver", value_str(volume, "driver")), *value;
+	json_t *options = json_pack("{ss}", "dvdi/driver", value_str(volume, "driver"));
 	pk_text_auto_t *project = release_id_of(s->all->release->group),
 		       *usual = pk_asprintf("%s-%s", project, value_str(mount, "source"));
-	const char *name;
 
-	json_object_foreach (value_at(volume, "driver_opts"), name, value) {
+	DOC_MEMBERS (value_at(volume, "driver_opts"), name, value) {
 		pk_text_auto_t *key = pk_asprintf("dvdi/%s", name);
 
 		json_object_set(options, key, value);
@@ -267,10 +266,7 @@ static bool is_of_project(const struct project *p, const json_t *mount)
 
 void service_index_mounts(struct translation *t)
 {
-	const char *name;
-	json_t *service;
-
-	json_object_foreach (value_at(t->model, "services"), name, service)
+	DOC_MEMBERS (value_at(t->model, "services"), name, service)
 		DOC_EACH (mount, value_at(service, "volumes"))
 			if (is_of_project(t->project, mount.at) &&
 			    *value_str(mount.at, "target") == '/')

@@ -28,10 +28,9 @@ static void claim_alias(struct translation *t, json_t *owners, const char *servi
 void service_assign_aliases(struct translation *t)
 {
 	json_auto_t *owners = json_object();
-	json_t *services = value_at(t->model, "services"), *service, *network;
-	const char *name, *ignored;
+	json_t *services = value_at(t->model, "services");
 
-	json_object_foreach (services, name, service) {
+	DOC_MEMBERS (services, name, service) {
 		json_object_set_new(t->aliases, name, json_array());
 		json_object_set_new(
 			owners,
@@ -39,12 +38,12 @@ void service_assign_aliases(struct translation *t)
 			json_string(name));
 		claim_alias(t, owners, name, name, keys_place(service, KEYS_PLACES));
 	}
-	json_object_foreach (services, name, service) {
+	DOC_MEMBERS (services, name, service) {
 		claim_alias(t, owners, name, value_text(service, "container_name"),
 			    keys_place(service, "container_name"));
 		claim_alias(t, owners, name, value_text(service, "hostname"),
 			    keys_place(service, "hostname"));
-		json_object_foreach (value_at(service, "networks"), ignored, network)
+		DOC_MEMBERS (value_at(service, "networks"), ignored, network)
 			DOC_EACH (alias, value_at(network, "aliases"))
 				claim_alias(t, owners, name, json_string_value(alias.at),
 					    keys_place(network, "aliases"));
@@ -62,10 +61,7 @@ void service_assign_aliases(struct translation *t)
 
 bool service_shares_network(const json_t *a, const json_t *b)
 {
-	const char *name;
-	json_t *ignored;
-
-	json_object_foreach (value_at(a, "networks"), name, ignored)
+	DOC_KEYS (value_at(a, "networks"), name)
 		if (json_object_get(value_at(b, "networks"), name) != NULL)
 			return true;
 	return false;
@@ -81,10 +77,8 @@ static void check_networks(struct compose_service *s)
 {
 	const json_t *network = NULL;
 	bool is_confined = true;
-	const char *name;
-	json_t *ignored;
 
-	json_object_foreach (value_at(s->keys, "networks"), name, ignored) {
+	DOC_KEYS (value_at(s->keys, "networks"), name) {
 		network = json_object_get(value_at(s->all->model, "networks"), name);
 		const char *driver = value_text_or(network, "driver", "bridge");
 
@@ -233,10 +227,7 @@ static void add_hosts(struct compose_service *s, json_t *mappings)
 /* A libc tries a name with a dot as it stands, before the project's search domain or in place of it. */
 static bool has_dotted_alias(const struct translation *t)
 {
-	const char *service;
-	json_t *aliases;
-
-	json_object_foreach (t->aliases, service, aliases)
+	DOC_MEMBERS (t->aliases, service, aliases)
 		DOC_EACH (alias, aliases)
 			if (strchr(json_string_value(alias.at), '.') != NULL)
 				return true;

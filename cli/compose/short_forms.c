@@ -194,10 +194,10 @@ json_t *short_mount(struct source *s, json_t *value)
 /* The long form is NAME=ADDRESS. */
 json_t *short_host(struct source *s, json_t *value)
 {
-	const char *text = json_string_value(value), *name;
-	json_t *hosts = json_array(), *given;
+	const char *text = json_string_value(value);
+	json_t *hosts = json_array();
 
-	json_object_foreach (value, name, given) {
+	DOC_MEMBERS (value, name, given) {
 		json_auto_t *addresses = json_is_array(given) ? json_incref(given)
 							      : json_pack("[O]", given);
 

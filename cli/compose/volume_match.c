@@ -147,8 +147,6 @@ static void read_cluster(struct volume_plan *plan)
 		     *declared = value_at(plan->in->before, "volumes");
 	json_auto_t *apps = doc_index(members, "id");
 	size_t room = plan->mounts_count + json_array_size(plan->in->volumes) + 1;
-	const char *name;
-	json_t *disk;
 
 	DOC_EACH (app, members)
 		room += value_count(app.at, "container.volumes");
@@ -159,7 +157,7 @@ static void read_cluster(struct volume_plan *plan)
 	add_listed(plan, apps, true);
 	add_listed(plan, apps, false);
 	DOC_EACH (each, declared)
-		json_object_foreach (value_at(each.at, "disks"), name, disk)
+		DOC_MEMBERS (value_at(each.at, "disks"), name, disk)
 			add_present(plan, value_str(each.at, "id"), value_str(each.at, "id"), name,
 				    disk)
 				->is_shared = true;

@@ -101,8 +101,6 @@ static int confirm(struct remote *r, const json_t *members)
 int test_prepare_faults(struct test *t)
 {
 	struct remote *r = t->remote;
-	const char *number;
-	json_t *host;
 
 	if (t->is_zookeeper || r->tls == NULL)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -112,7 +110,7 @@ int test_prepare_faults(struct test *t)
 	json_auto_t *status = node_status(r, t->health->servers[0].host);
 	if (status == NULL)
 		return r->err.code;
-	json_object_foreach (value_at(status, "members"), number, host)
+	DOC_MEMBERS (value_at(status, "members"), number, host)
 		if (json_is_string(host))
 			pk_strs_add(&t->nodes, pk_bytes_str(json_string_value(host)));
 	if (t->nodes.count < MEMBERS_LEAST)

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/system/program_path.h"
 #include "cli/consistency/test_impl.h"
-#include "cli/local/strs.h"
 #include "cli/machines/node_io.h"
 
 #define OUTPUT_BYTES_MAX (64u << 20)
@@ -47,7 +46,7 @@ static int start(struct test *t, struct test_program *p, struct pk_strs *words,
 		return r->err.code;
 	free(words->items[0]);
 	words->items[0] = path;
-	const struct net_proc_opts opts = { .argv = strs_argv(words),
+	const struct net_proc_opts opts = { .argv = pk_strs_argv(words),
 					    .stdout_file = log,
 					    .stderr_file = log };
 
@@ -127,26 +126,26 @@ static int start_client(struct test *t, struct test_program *p, const char *work
 	size_t len = strlen(t->servers), count = t->workloads.count;
 	pk_strs_auto_t words = PK_STRS_INIT;
 
-	strs_printf(&t->histories, "%s/%s", t->dir, name);
-	strs_printf(&words, "paddock-workload");
-	strs_printf(&words, "--history=%s/%s", t->dir, name);
-	strs_printf(&words, "--servers=%.*s%s", (int)len - (t->servers[len - 1] == '/'), t->servers,
-		    t->path);
-	strs_printf(&words, "--workload=%s", workload);
-	strs_printf(&words, "--phase=%s", phase);
-	strs_printf(&words, "--first=%zu", first);
-	strs_printf(&words, "--sessions=%d", SESSIONS);
-	strs_printf(&words, "--timeout=%lld", (long long)session_ms(t));
-	strs_printf(&words, "--seconds=%lld", (long long)seconds);
-	strs_printf(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
-	strs_printf(&words, "--rate=%zu",
-		    ((size_t)t->remote->cli->set.test_rate + count - 1) / count);
+	pk_strs_printf(&t->histories, "%s/%s", t->dir, name);
+	pk_strs_printf(&words, "paddock-workload");
+	pk_strs_printf(&words, "--history=%s/%s", t->dir, name);
+	pk_strs_printf(&words, "--servers=%.*s%s", (int)len - (t->servers[len - 1] == '/'),
+		       t->servers, t->path);
+	pk_strs_printf(&words, "--workload=%s", workload);
+	pk_strs_printf(&words, "--phase=%s", phase);
+	pk_strs_printf(&words, "--first=%zu", first);
+	pk_strs_printf(&words, "--sessions=%d", SESSIONS);
+	pk_strs_printf(&words, "--timeout=%lld", (long long)session_ms(t));
+	pk_strs_printf(&words, "--seconds=%lld", (long long)seconds);
+	pk_strs_printf(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
+	pk_strs_printf(&words, "--rate=%zu",
+		       ((size_t)t->remote->cli->set.test_rate + count - 1) / count);
 	if (t->ca != NULL)
-		strs_printf(&words, "--ca=%s", t->ca);
+		pk_strs_printf(&words, "--ca=%s", t->ca);
 	if (t->cert != NULL)
-		strs_printf(&words, "--cert=%s", t->cert);
+		pk_strs_printf(&words, "--cert=%s", t->cert);
 	if (t->key != NULL)
-		strs_printf(&words, "--key=%s", t->key);
+		pk_strs_printf(&words, "--key=%s", t->key);
 
 	return start(t, p, &words, name);
 }
@@ -224,13 +223,13 @@ int test_judge_with(struct test *t, const char *program, const char *const *opti
 	pk_strs_auto_t words = PK_STRS_INIT;
 	struct test_program p = { 0 };
 
-	strs_printf(&words, "%s", program);
+	pk_strs_printf(&words, "%s", program);
 	for (; *options != NULL; options++)
-		strs_printf(&words, "%s", *options);
-	strs_printf(&words, "--");
+		pk_strs_printf(&words, "%s", *options);
+	pk_strs_printf(&words, "--");
 	for (size_t i = 0; i < t->histories.count; i++)
 		if (access(t->histories.items[i], F_OK) == 0)
-			strs_printf(&words, "%s", t->histories.items[i]);
+			pk_strs_printf(&words, "%s", t->histories.items[i]);
 	int rc = start(t, &p, &words, program);
 	return rc != 0 ? rc : finish(t, &p, 1, out);
 }

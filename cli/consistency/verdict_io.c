@@ -2,7 +2,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/consistency/test_impl.h"
-#include "cli/local/strs.h"
 #include "cli/table.h"
 
 #define FAULTS_PROCESS   1000 /* the number of this command in the histories */
@@ -38,7 +37,7 @@ static int write_faults(struct test *t)
 	}
 	if (call == 0)
 		return 0;
-	strs_printf(&t->histories, "%s/history-faults", t->dir);
+	pk_strs_printf(&t->histories, "%s/history-faults", t->dir);
 	return write_result(t, "history-faults", &text);
 }
 

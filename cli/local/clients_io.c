@@ -118,16 +118,15 @@ json_t *local_clients_revoke(const struct cli *cli, const char *name_or_id, stru
 {
 	cluster_auto_t c = CLUSTER_INIT;
 	json_auto_t *list = open_list(cli, &c, err);
-	json_t *clients = value_at(list, "clients"), *revoked = value_at(list, "revoked"), *client;
+	json_t *clients = value_at(list, "clients"), *revoked = value_at(list, "revoked");
 	json_auto_t *chosen = json_object();
-	const char *id;
 
 	if (list == NULL)
 		return NULL;
-	json_object_foreach (clients, id, client)
+	DOC_MEMBERS (clients, id, client)
 		if (value_is(client, "name", name_or_id) || strcmp(id, name_or_id) == 0)
 			json_object_set(chosen, id, client);
-	json_object_foreach (chosen, id, client) {
+	DOC_KEYS (chosen, id) {
 		json_array_append_new(revoked, json_string(id));
 		json_object_del(clients, id);
 	}

@@ -17,7 +17,6 @@
 #include "cli/doc.h"
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/daemon_kinds_io.h"
-#include "cli/local/strs.h"
 #include "cli/local/up_network_io.h"
 #include "cli/local/zoo_cfg.h"
 #include "seed/machine_flags.h"
@@ -343,7 +342,7 @@ int cluster_spawn(struct cluster *c, size_t i, struct pk_strs *words, struct net
 	struct cluster_server *s = &c->servers[i];
 	char *log = cluster_server_path(c, i, "log");
 	const char **env = server_env();
-	struct net_proc_opts opts = { .argv = strs_argv(words),
+	struct net_proc_opts opts = { .argv = pk_strs_argv(words),
 				      .env = env,
 				      .cwd = c->dir,
 				      .stdout_file = log,
@@ -369,16 +368,14 @@ static void add_machine_flags(const char *cfg, struct pk_strs *words)
 {
 	json_auto_t *flags = machine_flags(&pk_daemons[DAEMON_STORE]);
 	struct pk_buf text = PK_BUF_INIT;
-	const char *name;
-	json_t *value;
 
 	pk_ignore(pk_file_read(cfg, PK_PROPERTIES_BYTES_MAX, &text, &PK_ERR_INIT),
 		  "the server reports a file that cannot be read");
-	json_object_foreach (flags, name, value) {
+	DOC_MEMBERS (flags, name, value) {
 		char *own = zoo_cfg_get(pk_buf_bytes(&text), name);
 
 		if (own == NULL)
-			strs_printf(words, "--set=%s=%s", name, json_string_value(value));
+			pk_strs_printf(words, "--set=%s=%s", name, json_string_value(value));
 		free(own);
 	}
 	pk_buf_release(&text);

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cmd.h"
-#include "cli/local/strs.h"
 #include "cli/local/up_network_io.h"
 #include "framework/vip.h"
 
@@ -97,7 +96,7 @@ void daemons_share_machine(struct cluster *c)
 
 static void flag(struct pk_strs *out, const char *name, const char *value)
 {
-	strs_printf(out, "--%s=%s", name, value);
+	pk_strs_printf(out, "--%s=%s", name, value);
 }
 
 static void flag_take(struct pk_strs *out, const char *name, char *value)
@@ -138,9 +137,9 @@ static void agent_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	mesos_flags(c, i, out);
 	flag_take(out, "master", daemon_zk_url(c, "mesos"));
 	flag(out, "containerizers", "auto");
-	strs_printf(out, "--paddock.resolvConf=%s/" UP_NETWORK_RESOLVER, c->dir);
+	pk_strs_printf(out, "--paddock.resolvConf=%s/" UP_NETWORK_RESOLVER, c->dir);
 	flag(out, "resources", c->servers[i].resources);
-	strs_printf(out, "--attributes=name:agent.%d", c->servers[i].id);
+	pk_strs_printf(out, "--attributes=name:agent.%d", c->servers[i].id);
 }
 
 /* In a secure cluster, the security directory names the gateways. */
@@ -148,8 +147,8 @@ static void gateway_flag(const struct cluster *c, struct pk_strs *out)
 {
 	for (size_t g = c->count; g < cluster_total(c) && !cluster_is_secure(c); g++) {
 		if (c->servers[g].kind == &daemon_kinds[DAEMON_GATEWAY])
-			strs_printf(out, "--gateway=" LOOPBACK ":%u",
-				    c->servers[g].ports[DAEMON_HTTP_PORT]);
+			pk_strs_printf(out, "--gateway=" LOOPBACK ":%u",
+				       c->servers[g].ports[DAEMON_HTTP_PORT]);
 	}
 }
 
@@ -162,8 +161,8 @@ static void marathon_flags(const struct cluster *c, size_t i, struct pk_strs *ou
 	flag_take(out, "zk", daemon_zk_url(c, "marathon"));
 	flag(out, "http_address", LOOPBACK);
 	local_flags(out);
-	strs_printf(out, "--local_port_min=%d", ports.first);
-	strs_printf(out, "--local_port_max=%d", ports.first + ports.count - 1);
+	pk_strs_printf(out, "--local_port_min=%d", ports.first);
+	pk_strs_printf(out, "--local_port_max=%d", ports.first + ports.count - 1);
 	gateway_flag(c, out);
 }
 
@@ -185,8 +184,8 @@ static void lb_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
 	for (size_t m = c->count; m < cluster_total(c); m++) {
 		if (c->servers[m].kind == &daemon_kinds[DAEMON_MARATHON])
-			strs_printf(out, "--marathon=http://" LOOPBACK ":%u",
-				    c->servers[m].ports[DAEMON_HTTP_PORT]);
+			pk_strs_printf(out, "--marathon=http://" LOOPBACK ":%u",
+				       c->servers[m].ports[DAEMON_HTTP_PORT]);
 	}
 	flag_take(out, "work-dir", daemon_work_dir(c, i));
 	flag(out, "group", "*");
@@ -205,7 +204,7 @@ static void scope_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 
 static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
-	strs_printf(out, "--app=%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE));
+	pk_strs_printf(out, "--app=%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE));
 	flag_take(out, "plugins_dir", cluster_server_path(c, i, "plugins"));
 	if (cli_variable("MESOS_DOCKER_SOCKET") != NULL) /* the Engine that the agent uses */
 		flag(out, "docker_socket", cli_variable("MESOS_DOCKER_SOCKET"));
@@ -255,8 +254,8 @@ static void network_flags(const struct cluster *c, size_t i, struct pk_strs *out
 {
 	pk_ignore(i, "there is only one");
 	flag_take(out, "zk", daemon_zk_url(c, "mesos"));
-	strs_printf(out, "--marathon=%s://" LOOPBACK ":%u", scheme(c),
-		    daemons_port(c, DAEMON_MARATHON));
+	pk_strs_printf(out, "--marathon=%s://" LOOPBACK ":%u", scheme(c),
+		       daemons_port(c, DAEMON_MARATHON));
 	flag(out, "node", "local");
 	flag(out, "node_ip", LOOPBACK);
 	flag(out, "flags_dir", "");

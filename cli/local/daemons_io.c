@@ -180,8 +180,6 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 	const struct cluster_server *s = &c->servers[i];
 	json_auto_t *defaults = machine_flags(s->kind->daemon);
 	pk_strs_auto_t words = PK_STRS_INIT;
-	const char *name;
-	json_t *value;
 
 	pk_strs_add(&words, pk_bytes_str(program));
 	s->kind->flags(c, i, &words);
@@ -190,7 +188,7 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 
 		flags_set(&words, pk_asprintf("--security_dir=%s/%s", c->dir, dir));
 	}
-	json_object_foreach (defaults, name, value)
+	DOC_MEMBERS (defaults, name, value)
 		flags_set(&words, pk_asprintf("--%s=%s", name, json_string_value(value)));
 	int rc = flags_add_own(c, i, &words, &r->err);
 	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++)

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "cli/local/daemons_io.h"
 #include "cli/local/local_io.h"
-#include "cli/local/strs.h"
 
 #define FOLDER    "logs.1"
 #define FILE_URL  "file://"
@@ -49,9 +48,9 @@ static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 	for (size_t i = 0; i < settings->count; i++) {
 		struct setting s = setting_of(settings->items[i]);
 
-		strs_printf(&words, "--%s=%s", s.name, s.value);
+		pk_strs_printf(&words, "--%s=%s", s.name, s.value);
 	}
-	int rc = local_run(strs_argv(&words), err);
+	int rc = local_run(pk_strs_argv(&words), err);
 	if (rc > 0)
 		return pk_err_set(err, PK_EINVAL,
 				  "paddock-logs refuses these --logs, so nothing was changed");

@@ -53,10 +53,8 @@ static char *free_name(const struct newcomer *n)
 static char *free_number(const struct newcomer *n)
 {
 	int64_t last = MAX(value_int(n->index, "last"), value_int(n->fleet.trust, "last_number"));
-	const char *number;
-	json_t *host;
 
-	json_object_foreach (value_at(n->fleet.newest->status, "members"), number, host)
+	DOC_KEYS (value_at(n->fleet.newest->status, "members"), number)
 		last = MAX(last, strtoll(number, NULL, 10));
 	return pk_asprintf("%" PRId64, last + 1);
 }
@@ -77,10 +75,7 @@ static char *running_controls(const struct fleet *f)
 /* Returns the key net.LINK.address that has the model's address, and sets *prefix to its "/LENGTH...". NULL: it uses DHCP. */
 static const char *model_link(const struct fleet_machine *model, const char **prefix)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach (value_at(model->settings, "hardware"), key, value) {
+	DOC_MEMBERS (value_at(model->settings, "hardware"), key, value) {
 		const char *at = json_is_string(value)
 					 ? strstr(json_string_value(value), model->address)
 					 : NULL;
@@ -97,8 +92,7 @@ static const char *model_link(const struct fleet_machine *model, const char **pr
 /* Gives the node the model's link with another address. `place` is ADDRESS[/PREFIX]. */
 static int add_link(struct newcomer *n, const char *place)
 {
-	const char *prefix = "", *link = model_link(n->fleet.newest, &prefix), *key;
-	json_t *value;
+	const char *prefix = "", *link = model_link(n->fleet.newest, &prefix);
 	int rc = offer(n, "address", pk_strndup(place, strcspn(place, "/")));
 
 	if (strchr(place, '/') != NULL)
@@ -107,7 +101,7 @@ static int add_link(struct newcomer *n, const char *place)
 		rc = offer(n, link != NULL ? link : "net.eth0.address",
 			   pk_asprintf("%.*s%.*s", (int)strcspn(place, "/"), place,
 				       (int)strcspn(prefix, ", "), prefix));
-	json_object_foreach (value_at(n->fleet.newest->settings, "hardware"), key, value) {
+	DOC_MEMBERS (value_at(n->fleet.newest->settings, "hardware"), key, value) {
 		const char *field = link != NULL && strncmp(key, link,
 							    strlen(link) - strlen("address")) == 0
 					    ? key + strlen(link) - strlen("address")
@@ -122,10 +116,7 @@ static int add_link(struct newcomer *n, const char *place)
 
 static void note_hardware(const struct newcomer *n)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach (value_at(n->fleet.newest->settings, "hardware"), key, value)
+	DOC_KEYS (value_at(n->fleet.newest->settings, "hardware"), key)
 		if (json_object_get(n->seed, key) == NULL)
 			cli_note(
 				"%s also has %s, which depends on the machine. Add that setting if "
@@ -139,8 +130,6 @@ static int take_place_of(struct newcomer *n, const char *name)
 {
 	const struct fleet_machine *dead = fleet_find(&n->fleet, name);
 	struct pk_err *err = &n->r->err;
-	const char *id;
-	json_t *record;
 
 	if (dead == NULL)
 		return pk_err_set(
@@ -153,7 +142,7 @@ static int take_place_of(struct newcomer *n, const char *name)
 				  name, name);
 	if (dead->status != NULL)
 		return pk_err_set(err, PK_ESTATE, "%s still answers: switch it off first", name);
-	json_object_foreach (value_at(n->fleet.trust, "machines"), id, record)
+	DOC_MEMBERS (value_at(n->fleet.trust, "machines"), id, record)
 		if (value_is(record, "address", dead->address) &&
 		    offer(n, "role", pk_strdup(value_str(record, "role"))) != 0)
 			return err->code;
@@ -177,15 +166,13 @@ static int check_agreement(const struct newcomer *n)
 	const struct fleet *f = &n->fleet;
 	const json_t *recorded = value_at(f->newest->settings, "settings");
 	json_auto_t *of_model = shared_checksums(value_at(f->newest->settings, "own"), recorded);
-	const char *key;
-	json_t *unused;
 
 	for (const struct fleet_machine *m = f->machines; m < f->machines + f->count; m++) {
 		json_auto_t *sums = shared_checksums(value_at(m->settings, "own"), recorded),
 			    *keys = json_copy(sums);
 
 		json_object_update(keys, of_model);
-		json_object_foreach (keys, key, unused)
+		DOC_KEYS (keys, key)
 			if (m->settings != NULL && json_object_get(n->seed, key) == NULL &&
 			    !json_equal(json_object_get(sums, key), json_object_get(of_model, key)))
 				return pk_err_set(
@@ -200,13 +187,11 @@ static int check_agreement(const struct newcomer *n)
 static int inherit(struct newcomer *n)
 {
 	json_auto_t *all = shared_settings(value_at(n->fleet.newest->settings, "own"));
-	const char *key;
-	json_t *value;
 
 	json_object_update(all, value_at(n->fleet.newest->settings, "settings"));
 	json_auto_t *due = shared_for(all, seed_runs(n->seed, "store"), false),
 		    *taken = shared_inherit(n->seed, due);
-	json_object_foreach (taken, key, value)
+	DOC_MEMBERS (taken, key, value)
 		if (offer(n, key, pk_strdup(json_string_value(value))) != 0)
 			return n->r->err.code;
 	return 0;

@@ -44,10 +44,7 @@ static json_t *holders(const struct fleet *f, const char *key, json_t *value)
 
 static void add_rows(const struct fleet *f, json_t *settings, bool is_of_cluster, json_t *rows)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach (settings, key, value) {
+	DOC_MEMBERS (settings, key, value) {
 		const char *text = json_is_string(value) ? json_string_value(value) : "";
 		bool is_hidden = *text != '\0' &&
 				 (seed_is_secret(key, text) || seed_is_content(key));
@@ -66,10 +63,8 @@ static void print_rows(const struct fleet *f, json_t *rows)
 {
 	struct table t = table_new("setting for on");
 	pk_buf_auto_t names = PK_BUF_INIT;
-	const char *id;
-	json_t *row;
 
-	json_object_foreach (rows, id, row) {
+	DOC_MEMBERS (rows, id, row) {
 		pk_buf_clear(&names);
 		doc_join(value_at(row, "machines"), &names);
 		table_cell(&t, "%s=%s", value_str(row, "key"),
@@ -85,8 +80,6 @@ static int show(const struct remote *r, const struct fleet *f)
 {
 	json_auto_t *rows = json_object();
 	int status = CLI_OK;
-	const char *id;
-	json_t *row;
 
 	add_rows(f, value_at(f->newest->settings, "settings"), true, rows);
 	for (const struct fleet_machine *m = f->machines; m < f->machines + f->count; m++) {
@@ -98,7 +91,7 @@ static int show(const struct remote *r, const struct fleet *f)
 	if (!r->cli->set.json)
 		print_rows(f, rows);
 	else
-		json_object_foreach (rows, id, row)
+		DOC_MEMBERS (rows, id, row)
 			doc_print_line(json_incref(row));
 	return status;
 }
@@ -109,10 +102,9 @@ static int show(const struct remote *r, const struct fleet *f)
 static json_t *changes_for(const struct rollout *job, const struct fleet_machine *m)
 {
 	json_auto_t *due = due_on(m, job->settings);
-	json_t *changes = json_object(), *value;
-	const char *key;
+	json_t *changes = json_object();
 
-	json_object_foreach (due, key, value)
+	DOC_MEMBERS (due, key, value)
 		if (json_object_get(job->wishes, key) != NULL ||
 		    (seed_suffix(key, "file.") != NULL &&
 		     json_object_get(value_at(m->settings, "own"), key) == NULL))
@@ -202,8 +194,6 @@ static int change_machine(struct rollout *job, const struct fleet_machine *m, co
 static int read_wishes(struct remote *r, json_t *wishes)
 {
 	const struct pk_strs *args = &r->cli->args;
-	const char *key;
-	json_t *value;
 
 	if (image_gather(r, 0, wishes) != 0)
 		return r->err.code;
@@ -215,7 +205,7 @@ static int read_wishes(struct remote *r, json_t *wishes)
 			json_object_setn_new(wishes, args->items[i], len, json_string(""));
 	}
 	json_object_del(wishes, "format");
-	json_object_foreach (wishes, key, value)
+	DOC_KEYS (wishes, key)
 		if (shared_is_own(key))
 			return pk_err_set(
 				&r->err, PK_EINVAL,
@@ -250,12 +240,10 @@ static int check_machines(const struct rollout *job)
 static int check_effect(const struct rollout *job)
 {
 	json_auto_t *used = json_object();
-	const char *key;
-	json_t *value;
 
 	for (size_t i = 0; i < job->fleet.count; i++)
 		json_object_update_new(used, due_on(&job->fleet.machines[i], job->wishes));
-	json_object_foreach (job->wishes, key, value)
+	DOC_KEYS (job->wishes, key)
 		if (json_object_get(used, key) == NULL)
 			return pk_err_set(&job->r->err, PK_EINVAL,
 					  "%s is only for appliances, and this cluster has none",

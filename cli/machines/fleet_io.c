@@ -28,10 +28,7 @@ static void add(struct fleet *f, const char *name, const char *address, bool is_
 
 static const char *seeded_name(const json_t *index, const char *address)
 {
-	const char *name;
-	json_t *at;
-
-	json_object_foreach (value_at(index, "names"), name, at)
+	DOC_MEMBERS (value_at(index, "names"), name, at)
 		if (address != NULL && json_is_string(at) &&
 		    strcmp(json_string_value(at), address) == 0)
 			return name;
@@ -43,19 +40,17 @@ static void list_machines(struct remote *r, const json_t *status, struct fleet *
 {
 	json_auto_t *index = secrets_index(r);
 	bool is_incoming = false;
-	const char *key;
-	json_t *each;
 
-	json_object_foreach (value_at(f->trust, "machines"), key, each)
+	DOC_MEMBERS (value_at(f->trust, "machines"), key, each)
 		is_incoming |= value_is(each, "name", value_str(status, "name")) &&
 			       value_flag(each, "incoming");
-	json_object_foreach (value_at(f->trust, "machines"), key, each)
+	DOC_MEMBERS (value_at(f->trust, "machines"), key, each)
 		if (!value_flag(each, "pending") && value_flag(each, "incoming") == is_incoming)
 			add(f, value_str(each, "name"), value_text(each, "address"),
 			    !value_is(each, "role", "worker"));
-	json_object_foreach (value_at(status, "members"), key, each)
+	DOC_MEMBERS (value_at(status, "members"), key, each)
 		add(f, seeded_name(index, json_string_value(each)), json_string_value(each), true);
-	json_object_foreach (value_at(index, "nodes"), key, each)
+	DOC_MEMBERS (value_at(index, "nodes"), key, each)
 		if (f->trust == NULL && json_integer_value(each) == 0)
 			add(f, seeded_name(index, key), key, false);
 }

@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/local/cluster_io.h"
-#include "cli/local/strs.h"
 #include "cli/machines/image_io.h"
 #include "cli/machines/node_io.h"
 #include "cli/machines/try_qemu_io.h"
@@ -314,8 +313,8 @@ static int log_in(struct remote *r, const struct try_rack *rack)
 			forwards, text,
 			json_sprintf("127.0.0.1:%u", try_host_port(rack, node, TRY_PORT_API)));
 		if (node == 1 || (node <= 3 && rack->node_count >= 3))
-			strs_printf(&gateways, "127.0.0.1:%u",
-				    try_host_port(rack, node, TRY_PORT_GATEWAY));
+			pk_strs_printf(&gateways, "127.0.0.1:%u",
+				       try_host_port(rack, node, TRY_PORT_GATEWAY));
 	}
 	int rc = secrets_set_forwards(r, forwards);
 	return rc == 0 ? secure_folder_use_gateways(r, &gateways) : rc;

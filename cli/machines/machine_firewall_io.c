@@ -68,8 +68,6 @@ bool machine_has_firewall(void)
 void machine_note_fixed_ports(const json_t *definition)
 {
 	json_auto_t *ports = json_object();
-	const char *port;
-	json_t *value;
 
 	firewall_add_fixed_ports(definition, ports);
 	for (const struct firewall *f = firewalls; f < firewalls + PK_COUNT(firewalls); f++) {
@@ -78,7 +76,7 @@ void machine_note_fixed_ports(const json_t *definition)
 		cli_note("%s keeps fixed ports closed to other machines, also to other members. "
 			 "Unless they are open already, run this on each agent:",
 			 f->name);
-		json_object_foreach (ports, port, value)
+		DOC_KEYS (ports, port)
 			cli_note("  %s%s%s", f->before_port, port, f->after_port);
 	}
 }

@@ -26,10 +26,8 @@
 void machine_members(struct pk_strs *out)
 {
 	json_auto_t *state = json_load_file(PACKAGED_STATE, 0, NULL);
-	const char *number;
-	json_t *host;
 
-	json_object_foreach (value_at(state, "members"), number, host)
+	DOC_MEMBERS (value_at(state, "members"), number, host)
 		if (json_is_string(host))
 			pk_strs_add(out, pk_bytes_str(json_string_value(host)));
 }
@@ -207,10 +205,8 @@ static void greet(struct remote *r, json_t *machines)
 	struct inquiries *inquiries = inquiries_new(r->loop, r->timeout_ms, NULL, NULL);
 	json_auto_t *all = json_array();
 	struct peer peer;
-	const char *id;
-	json_t *machine;
 
-	json_object_foreach (machines, id, machine) {
+	DOC_MEMBERS (machines, id, machine) {
 		if (node_find(r, value_str(machine, "address"), &peer) != 0)
 			continue;
 		const struct daemon_query q = { .host = peer.host,
@@ -295,10 +291,7 @@ static void note_lost_majority(json_t *const *rows, size_t count)
  * that some seconds before the others. */
 static bool has_left(struct remote *r, json_t *machines, const char *number, const char *address)
 {
-	const char *id;
-	json_t *machine;
-
-	json_object_foreach (machines, id, machine) {
+	DOC_MEMBERS (machines, id, machine) {
 		if (value_is(machine, "role", "worker") || value_flag(machine, "is_silent"))
 			continue;
 		json_auto_t *status = node_status(r, value_str(machine, "address"));
@@ -315,10 +308,8 @@ static bool has_left(struct remote *r, json_t *machines, const char *number, con
 static void add_unregistered(struct remote *r, json_t *members, json_t *machines)
 {
 	json_auto_t *missing = registration_missing(members, machines), *added = json_object();
-	const char *number;
-	json_t *address;
 
-	json_object_foreach (missing, number, address)
+	DOC_MEMBERS (missing, number, address)
 		if (!has_left(r, machines, number, json_string_value(address)))
 			json_object_set_new(added, number, json_pack("{s:O}", "address", address));
 	if (json_object_size(added) > 0)
@@ -330,15 +321,13 @@ int cmd_cluster_list(struct remote *r)
 {
 	json_auto_t *answer = machine_ask_cluster(r, list_request);
 	size_t count = 0, healthy = 0;
-	const char *id;
-	json_t *machine;
 
 	if (answer == NULL)
 		return r->err.code;
 	greet(r, value_at(answer, "machines"));
 	add_unregistered(r, value_at(answer, "members"), value_at(answer, "machines"));
 	json_t **rows = pk_alloc((value_count(answer, "machines") + 1) * sizeof(json_t *));
-	json_object_foreach (value_at(answer, "machines"), id, machine) {
+	DOC_MEMBERS (value_at(answer, "machines"), id, machine) {
 		rows[count] = describe(r, machine);
 		healthy += value_flag(rows[count++], "healthy");
 	}
@@ -384,14 +373,11 @@ static int say_removed(const json_t *answer)
 
 static json_t *find_machine(struct remote *r, const json_t *answer, const char *word)
 {
-	const char *id;
-	json_t *machine;
-
-	json_object_foreach (value_at(answer, "machines"), id, machine)
+	DOC_MEMBERS (value_at(answer, "machines"), id, machine)
 		if (value_is(machine, "name", word) || value_is(machine, "address", word))
 			return machine;
 	/* Only the store lists a founder that has never booted. */
-	json_object_foreach (value_at(answer, "members"), id, machine)
+	DOC_KEYS (value_at(answer, "members"), id)
 		if (value_is(value_at(answer, "members"), id, word))
 			return value_ensure(value_at(answer, "machines"), id,
 					    json_pack("{ss ss}", "name", word, "address", word));
@@ -403,9 +389,8 @@ static json_t *find_machine(struct remote *r, const json_t *answer, const char *
 int cmd_cluster_remove(struct remote *r)
 {
 	json_auto_t *all = machine_ask_cluster(r, list_request);
-	json_t *machine = all != NULL ? find_machine(r, all, r->cli->args.items[0]) : NULL, *host;
+	json_t *machine = all != NULL ? find_machine(r, all, r->cli->args.items[0]) : NULL;
 	pk_strs_auto_t controls = PK_STRS_INIT;
-	const char *number;
 
 	if (machine == NULL)
 		return r->err.code;
@@ -421,7 +406,7 @@ int cmd_cluster_remove(struct remote *r)
 	/* This machine is certainly alive, so it is asked first. */
 	if (own != NULL && seed_runs(own, "store"))
 		pk_strs_add(&controls, pk_bytes_str(value_str(own, "address")));
-	json_object_foreach (value_at(all, "members"), number, host)
+	DOC_MEMBERS (value_at(all, "members"), number, host)
 		if (json_is_string(host) && !pk_strs_has(&controls, json_string_value(host)))
 			pk_strs_add(&controls, pk_bytes_str(json_string_value(host)));
 	pk_text_auto_t *target = pk_asprintf("/v1/machines?name=%s", value_str(machine, "name"));

@@ -119,9 +119,6 @@ static int read_wishes(struct remote *r, size_t first, json_t *seed)
 /* Sets *saved to the seed of an earlier run, owned, or to NULL. That run must have had the same wishes. */
 static int find_earlier(struct remote *r, json_t *wishes, json_t **saved)
 {
-	const char *key;
-	json_t *value;
-
 	*saved = NULL;
 	if (access(PACKAGED_LEFT, F_OK) == 0 || machine_is_removed())
 		return pk_err_set(
@@ -133,7 +130,7 @@ static int find_earlier(struct remote *r, json_t *wishes, json_t **saved)
 		return r->err.code == PK_ENOENT ? 0 : r->err.code;
 	if (machine_refuse_copy(*saved, &r->err) != 0)
 		return r->err.code;
-	json_object_foreach (wishes, key, value) {
+	DOC_MEMBERS (wishes, key, value) {
 		const char *before = seed_text(*saved, key);
 
 		if (before == NULL || strcmp(before, json_string_value(value)) != 0)

@@ -295,13 +295,11 @@ static json_t *member_status(struct remote *r, const char *address, struct peer 
 static void note_store(struct remote *r, const char *node)
 {
 	json_auto_t *status = node_status(r, node), *others = json_array();
-	const char *number;
-	json_t *member;
 	struct peer peer;
 
 	if (value_at(status, "store") == NULL || node_find(r, node, &peer) != 0)
 		return;
-	json_object_foreach (value_at(status, "members"), number, member)
+	DOC_MEMBERS (value_at(status, "members"), number, member)
 		if (json_is_string(member) &&
 		    !value_is(status, "address", json_string_value(member)))
 			json_array_append_new(others,

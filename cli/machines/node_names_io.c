@@ -50,15 +50,13 @@ static void ask_cluster(struct remote *r, const json_t *index, struct peer *peer
 	for (size_t i = 0; !done && i < known.count; i++) {
 		json_auto_t *status = ask(r, index, known.items[i], peer->port, "/v1/status");
 		json_auto_t *list = NULL;
-		const char *id;
-		json_t *machine;
 
 		done = take_if_named(status, peer);
 		if (done || value_at(status, "store") == NULL ||
 		    strcmp(value_text_or(status, "security.mode", "off"), "off") == 0)
 			continue;
 		list = ask(r, index, known.items[i], peer->port, "/v1/machines");
-		json_object_foreach (value_at(list, "machines"), id, machine)
+		DOC_MEMBERS (value_at(list, "machines"), id, machine)
 			done = done || take_if_named(machine, peer);
 		done |= list != NULL;
 	}

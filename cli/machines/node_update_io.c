@@ -334,10 +334,7 @@ static bool is_out_of_service(const json_t *preview)
 
 static void note_held_members(const char *node, const json_t *preview)
 {
-	json_t *service;
-	const char *id;
-
-	json_object_foreach (value_at(preview, "services"), id, service)
+	DOC_MEMBERS (value_at(preview, "services"), id, service)
 		if (value_text(service, "held") != NULL)
 			cli_note("%s: in %s, %s", node, id, value_text(service, "held"));
 }

@@ -16,10 +16,7 @@ bool rollout_is_due(const json_t *status, const char *version)
 
 static bool has_content(const json_t *status, const json_t *manifest)
 {
-	const char *name;
-	json_t *digest;
-
-	json_object_foreach (value_at(status, "slot.parts"), name, digest) {
+	DOC_MEMBERS (value_at(status, "slot.parts"), name, digest) {
 		const json_t *part = json_object_get(value_at(manifest, "parts"), name);
 
 		if (!json_equal(digest, json_object_get(part, "sha256")))
@@ -65,13 +62,11 @@ int rollout_next(const json_t *statuses, const char *version)
 
 bool rollout_keeps_quorum(const json_t *statuses, const json_t *node)
 {
-	const char *number;
-	json_t *member;
 	size_t others = 0;
 
 	if (value_at(node, "store") == NULL)
 		return true;
-	json_object_foreach (value_at(node, "members"), number, member) {
+	DOC_MEMBERS (value_at(node, "members"), number, member) {
 		const char *address = json_string_value(member);
 
 		others += address != NULL && !value_is(node, "address", address) &&

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/system/program_path.h"
 #include "cli/local/cluster_make_io.h"
-#include "cli/local/strs.h"
 #include "cli/machines/node_io.h"
 #include "net/proc.h"
 #include "seed/trust_io.h"
@@ -84,7 +83,7 @@ static int spawn(struct remote *r, struct try_rack *rack, int index, struct pk_b
 	pk_text_auto_t *log = try_path(rack, index, "qemu.log");
 
 	pk_ignore(unlink(log), "there may be none from an earlier start");
-	const struct net_proc_opts opts = { .argv = strs_argv(&words),
+	const struct net_proc_opts opts = { .argv = pk_strs_argv(&words),
 					    .cwd = rack->dir,
 					    .stdout_file = log,
 					    .stderr_file = log,

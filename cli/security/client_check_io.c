@@ -51,13 +51,11 @@ static int ask_server(struct remote *r, const struct fleet *f, const char *addre
 static void add_absent(const json_t *trust, json_t *rows)
 {
 	json_auto_t *renewed = json_object();
-	const char *id;
-	json_t *client;
 
-	json_object_foreach (value_at(trust, "clients"), id, client)
+	DOC_MEMBERS (value_at(trust, "clients"), id, client)
 		if (client_state(trust, client, net_wall_ms() / 1000) == CLIENT_VALID)
 			value_set_add(renewed, value_str(client, "name"));
-	json_object_foreach (value_at(trust, "clients"), id, client)
+	DOC_MEMBERS (value_at(trust, "clients"), id, client)
 		if (client_state(trust, client, net_wall_ms() / 1000) == CLIENT_OLD_AUTHORITY &&
 		    json_object_get(renewed, value_str(client, "name")) == NULL &&
 		    doc_find(rows, "certificate", id) == NULL)

@@ -103,10 +103,8 @@ static int write_files(struct remote *r, const char *dir, const json_t *answer, 
 {
 	struct pk_buf files[FILE_COUNT] = { 0 }, password = PK_BUF_INIT;
 	int rc = trust_random(PASSWORD_GROUPS, &password, &r->err);
-	const char *fingerprint;
-	json_t *authority;
 
-	json_object_foreach (value_at(answer, "ca"), fingerprint, authority)
+	DOC_MEMBERS (value_at(answer, "ca"), fingerprint, authority)
 		pk_buf_add(&files[FILE_CA], json_string_value(authority),
 			   json_string_length(authority));
 	pk_buf_add_str(&files[FILE_PEM], value_str(answer, "certificate"));
@@ -174,8 +172,6 @@ static const char *state_of(const json_t *doc, const json_t *client)
 
 int cmd_client_list(struct remote *r)
 {
-	const char *id;
-	json_t *client;
 	bool is_local;
 
 	if (choose_cluster(r, &is_local) != 0)
@@ -186,7 +182,7 @@ int cmd_client_list(struct remote *r)
 	if (doc == NULL)
 		return r->err.code;
 	if (r->cli->set.json) {
-		json_object_foreach (value_at(doc, "clients"), id, client)
+		DOC_MEMBERS (value_at(doc, "clients"), id, client)
 			doc_print_line(json_pack("{s:s, s:s, s:O?, s:s}", "name",
 						 value_str(client, "name"), "id", id, "expires",
 						 value_at(client, "expires"), "state",
@@ -194,7 +190,7 @@ int cmd_client_list(struct remote *r)
 		return CLI_OK;
 	}
 	struct table t = table_new("name id expires state");
-	json_object_foreach (value_at(doc, "clients"), id, client) {
+	DOC_MEMBERS (value_at(doc, "clients"), id, client) {
 		table_text(&t, value_str(client, "name"));
 		table_text(&t, id);
 		table_text(&t, expiry_date(client).text);
@@ -206,8 +202,7 @@ int cmd_client_list(struct remote *r)
 
 int cmd_client_revoke(struct remote *r)
 {
-	const char *name = r->cli->args.items[0], *id;
-	json_t *client;
+	const char *name = r->cli->args.items[0];
 	bool is_local;
 
 	if (trust_client_name_check(name, &r->err) != 0 || choose_cluster(r, &is_local) != 0)
@@ -220,7 +215,7 @@ int cmd_client_revoke(struct remote *r)
 					: machine_ask_cluster(r, q);
 	if (revoked == NULL)
 		return r->err.code;
-	json_object_foreach (revoked, id, client)
+	DOC_MEMBERS (revoked, id, client)
 		cli_say("The certificate %s of %s is revoked.", id, value_str(client, "name"));
 	cli_say("Each store server closes its connections as soon as it learns of that.");
 	return CLI_OK;

@@ -278,12 +278,11 @@ int secrets_nodes(struct remote *r, bool only_control, struct pk_strs *addresses
 {
 	if (machine_dir(r) != NULL)
 		return machine_controls(r, machine_dir(r), addresses);
-	json_t *doc = secrets_index(r), *number;
-	const char *address;
+	json_t *doc = secrets_index(r);
 
 	if (doc == NULL)
 		return r->err.code;
-	json_object_foreach (value_at(doc, "nodes"), address, number)
+	DOC_MEMBERS (value_at(doc, "nodes"), address, number)
 		if (!only_control || json_integer_value(number) > 0)
 			pk_strs_add(addresses, pk_bytes_str(address));
 	json_decref(doc);

@@ -246,15 +246,13 @@ static int log_in_by_browser(struct remote *r)
 {
 	json_auto_t *providers = NULL;
 	pk_buf_auto_t token = PK_BUF_INIT, gateway = PK_BUF_INIT;
-	const char *id;
-	json_t *provider;
 	size_t count = 0;
 
 	if (remote_gateway(r, &(struct request){ .target = "/acs/api/v1/auth/providers" },
 			   &providers) != 0)
 		return r->err.code;
 	peer_format(&r->gateways.all[0], &gateway);
-	json_object_foreach (providers, id, provider) {
+	DOC_MEMBERS (providers, id, provider) {
 		if (!value_is(provider, "client-method", "browser-prompt-authtoken"))
 			continue;
 		cli_note("To log in with %s, open this address, and paste the token that it ends "

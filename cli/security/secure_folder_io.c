@@ -217,11 +217,9 @@ static bool trusts_one_of(const char *ca_file, const json_t *authorities)
 {
 	pk_buf_auto_t pem = PK_BUF_INIT;
 	bool found = false;
-	const char *id;
-	json_t *certificate;
 
 	if (ca_file != NULL && pk_file_read(ca_file, SEED_BYTES_MAX, &pem, &PK_ERR_INIT) == 0)
-		json_object_foreach ((json_t *)authorities, id, certificate)
+		DOC_MEMBERS (authorities, id, certificate)
 			found |= json_string_length(certificate) > 0 &&
 				 strstr(pk_buf_str(&pem), json_string_value(certificate)) != NULL;
 	return found;
@@ -256,10 +254,7 @@ static int update_if_present(struct remote *r, const char *name, const char *tex
 /* Keeps what opens a node that is switched off now, so that it can still be reset. */
 static int retire(struct remote *r, const json_t *authorities, const struct pk_buf *admin)
 {
-	const char *id;
-	json_t *certificate;
-
-	json_object_foreach ((json_t *)authorities, id, certificate) {
+	DOC_MEMBERS (authorities, id, certificate) {
 		struct pk_bytes ca = pk_bytes_str(json_string_value(certificate));
 		pk_text_auto_t *dir = pk_asprintf("%s/retired-%.8s", secrets_folder(r), id);
 
@@ -305,12 +300,11 @@ static int update_folder(struct remote *r, const json_t *trust_document, const j
 
 int secure_folder_follow(struct remote *r, const json_t *trust_document, const json_t *secrets)
 {
-	json_t *authorities = value_at(trust_document, "authorities.all"), *certificate;
+	json_t *authorities = value_at(trust_document, "authorities.all");
 	pk_buf_auto_t ca = PK_BUF_INIT;
-	const char *id;
 	bool are_texts = true;
 
-	json_object_foreach (authorities, id, certificate) {
+	DOC_MEMBERS (authorities, id, certificate) {
 		if (json_is_string(certificate))
 			pk_buf_add_str(&ca, json_string_value(certificate));
 		else

@@ -28,10 +28,7 @@ static json_t *settings_of_machine(struct remote *r, const json_t *node)
 
 static void add_prefixed(json_t *flags, const char *prefix, json_t *own)
 {
-	const char *name;
-	json_t *value;
-
-	json_object_foreach (own, name, value) {
+	DOC_MEMBERS (own, name, value) {
 		pk_text_auto_t *key = pk_asprintf("%s%s", prefix, name);
 
 		json_object_set(flags, key, value);

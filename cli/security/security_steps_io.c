@@ -172,12 +172,10 @@ static int check_clients(struct steps *s)
 {
 	bool may_drop = s->may_drop_clients;
 	size_t count = 0;
-	const char *id;
-	json_t *client;
 
 	/* A further round would end the certificates that were just handed out. */
 	s->may_drop_clients = false;
-	json_object_foreach (value_at(s->trust_document, "clients"), id, client)
+	DOC_MEMBERS (value_at(s->trust_document, "clients"), id, client)
 		count += client_state(s->trust_document, client, net_wall_ms() / 1000) ==
 			 CLIENT_OLD_AUTHORITY;
 	if (count == 0 || may_drop)
@@ -316,10 +314,7 @@ static int check_nodes(struct steps *s)
 
 static bool lists_machine(const struct steps *s, const char *field, const char *text)
 {
-	const char *id;
-	json_t *machine;
-
-	json_object_foreach (value_at(s->trust_document, "machines"), id, machine)
+	DOC_MEMBERS (value_at(s->trust_document, "machines"), id, machine)
 		if (value_is(machine, field, text) && !value_flag(machine, "pending"))
 			return true;
 	return false;
@@ -328,12 +323,9 @@ static bool lists_machine(const struct steps *s, const char *field, const char *
 /* Checks that every node that is alive has its certificates, before plain connections end. */
 static int check_enrolled(struct steps *s)
 {
-	const char *name;
-	json_t *unused;
-
 	if (check_nodes(s) != 0 || check_followed(s) != 0)
 		return s->remote->err.code;
-	json_object_foreach (s->workers, name, unused)
+	DOC_KEYS (s->workers, name)
 		if (!lists_machine(s, "name", name))
 			return pk_err_set(&s->remote->err, PK_ETIMEDOUT,
 					  "waiting for the worker %s; it needs this version, and "

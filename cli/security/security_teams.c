@@ -170,22 +170,20 @@ void security_judge_flags(const json_t *daemon_list, const struct teams_verdict 
 {
 	json_auto_t *weak = json_object(), *changes = json_object(), *chosen = json_object();
 	bool has_older = false;
-	const char *sentence;
-	json_t *each;
 
 	DOC_EACH (daemon, value_at(daemon_list, "daemons")) {
 		judge_daemon(daemon.at, &(struct tally){ weak, changes, chosen });
 		has_older |= security_is_older(daemon.at);
 	}
-	json_object_foreach (weak, sentence, each)
+	DOC_MEMBERS (weak, sentence, each)
 		json_array_append_new(v->findings,
 				      json_pack("{ss ss so ss}", "kind", value_str(each, "kind"),
 						"finding", sentence, "examples",
 						doc_values(value_at(each, "nodes")), "cure",
 						value_str(each, "cure")));
-	json_object_foreach (changes, sentence, each)
+	DOC_MEMBERS (changes, sentence, each)
 		json_array_append_new(v->upgrade, describe_change(sentence, each));
-	json_object_foreach (chosen, sentence, each)
+	DOC_KEYS (chosen, sentence)
 		json_array_append_new(v->remaining, json_string(sentence));
 	if (has_older)
 		json_array_append_new(

@@ -168,8 +168,6 @@ static void say_line(const char *label, struct pk_buf *text, const char *group)
 static void say_user(const json_t *user)
 {
 	struct pk_buf text = PK_BUF_INIT;
-	const char *group;
-	json_t *roles;
 
 	cli_say("%-12s %s", "user", value_str(user, "uid"));
 	pk_buf_add_str(&text, value_str(user, "description"));
@@ -182,7 +180,7 @@ static void say_user(const json_t *user)
 	say_line("groups", &text, NULL);
 	user_add_roles(value_at(user, "roles"), &text);
 	say_line("roles", &text, NULL);
-	json_object_foreach (value_at(user, "group_roles"), group, roles) {
+	DOC_MEMBERS (value_at(user, "group_roles"), group, roles) {
 		user_add_roles(roles, &text);
 		say_line("roles", &text, group);
 	}

@@ -9,10 +9,8 @@
 static void add_row(struct table *t, const char *name, const json_t *provider)
 {
 	struct pk_buf mapping = PK_BUF_INIT;
-	const char *theirs;
-	json_t *ours;
 
-	json_object_foreach (value_at(provider, "groups"), theirs, ours)
+	DOC_MEMBERS (value_at(provider, "groups"), theirs, ours)
 		pk_buf_printf(&mapping, "%s%s=%s", mapping.len > 0 ? "," : "", theirs,
 			      json_is_string(ours) ? json_string_value(ours) : "");
 	table_text(t, name);
@@ -23,12 +21,10 @@ static void add_row(struct table *t, const char *name, const json_t *provider)
 static int list(struct remote *r)
 {
 	json_auto_t *names = NULL, *providers = json_object();
-	const char *name;
-	json_t *item;
 
 	if (user_ask(r, "GET", PROVIDERS, NULL, NULL, &names) != 0)
 		return r->err.code;
-	json_object_foreach (names, name, item) {
+	DOC_KEYS (names, name) {
 		json_t *provider = NULL;
 
 		if (user_ask(r, "GET", PROVIDERS, name, NULL, &provider) != 0)
@@ -41,7 +37,7 @@ static int list(struct remote *r)
 	}
 	struct table t = table_new("provider issuer client groups");
 
-	json_object_foreach (providers, name, item)
+	DOC_MEMBERS (providers, name, item)
 		add_row(&t, name, item);
 	table_print(&t, "There is no provider.");
 	return CLI_OK;

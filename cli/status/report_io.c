@@ -119,11 +119,9 @@ json_t *report_builds(const json_t *report)
 static void print_builds(const json_t *report)
 {
 	json_auto_t *builds = report_builds(report);
-	const char *name;
-	json_t *build;
 
 	printf(json_object_size(builds) > 1 ? "\nAn upgrade is not finished:\n" : "\n");
-	json_object_foreach (builds, name, build) {
+	DOC_MEMBERS (builds, name, build) {
 		size_t count = (size_t)value_int(build, "daemons");
 		pk_buf_auto_t nodes = PK_BUF_INIT;
 

@@ -77,20 +77,14 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 
 void drain_name_present(json_t *counts, struct pk_buf *out)
 {
-	const char *id;
-	json_t *service;
-
-	json_object_foreach (counts, id, service)
+	DOC_MEMBERS (counts, id, service)
 		if (value_int(service, "here") > 0)
 			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", id);
 }
 
 void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out)
 {
-	const char *id;
-	json_t *then;
-
-	json_object_foreach (before, id, then) {
+	DOC_MEMBERS (before, id, then) {
 		const json_t *service = json_object_get(now, id);
 
 		if (value_int(then, "here") > 0 &&

@@ -71,10 +71,9 @@ void drain_watch_release(struct drain_watch *w)
 /* Returns owned: the services that have a member with a stop budget on the agent. */
 static json_t *services_with_members(const struct drain_watch *w)
 {
-	json_t *found = json_object(), *service;
-	const char *id;
+	json_t *found = json_object();
 
-	json_object_foreach (w->services, id, service)
+	DOC_MEMBERS (w->services, id, service)
 		if (value_int(service, "members") > 0)
 			json_object_set(found, id, service);
 	return found;
@@ -90,10 +89,7 @@ bool drain_watch_is_patient(const struct drain_watch *w)
 
 void drain_watch_note_held(const struct drain_watch *w)
 {
-	json_t *service;
-	const char *id;
-
-	json_object_foreach (w->services, id, service)
+	DOC_MEMBERS (w->services, id, service)
 		if (value_text(service, "held") != NULL)
 			cli_note("in %s, %s%s", id, value_text(service, "held"),
 				 drain_watch_is_patient(w) ? "" : ", as the end of --wait does");
@@ -135,10 +131,7 @@ static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
 /* An app that has no instance on the agent may fail for reasons of its own. */
 static void forget_other_apps(struct drain_watch *w)
 {
-	json_t *service;
-	const char *id;
-
-	json_object_foreach (w->services, id, service)
+	DOC_MEMBERS (w->services, id, service)
 		if (value_int(service, "moving") == 0)
 			json_object_del(w->baseline, id);
 }

@@ -47,12 +47,10 @@ static int add_environment(json_t *task, const char *text, struct pk_err *err)
 {
 	json_auto_t *variables = read_json("env", text, err);
 	bool texts = json_is_object(variables);
-	const char *name;
-	json_t *value;
 
 	if (variables == NULL)
 		return PK_EINVAL;
-	json_object_foreach (variables, name, value) {
+	DOC_MEMBERS (variables, name, value) {
 		texts = texts && json_is_string(value);
 		if (texts)
 			launch_add_variable(task, name, json_string_value(value));

@@ -29,10 +29,9 @@ json_t *launch_framework(const char *name, const char *role, double failover_s)
 
 json_t *launch_resources(json_t *scalars)
 {
-	json_t *list = json_array(), *value;
-	const char *name;
+	json_t *list = json_array();
 
-	json_object_foreach (scalars, name, value) {
+	DOC_MEMBERS (scalars, name, value) {
 		if (json_number_value(value) > 0)
 			json_array_append_new(list,
 					      json_pack("{s:s, s:s, s:{s:O}}", "name", name, "type",

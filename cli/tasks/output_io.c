@@ -185,11 +185,9 @@ void output_print_result(json_t *about, int exit_status, const struct pk_buf *ga
 {
 	struct pk_buf out = PK_BUF_INIT;
 	struct pk_json j = { .out = &out, .indent = 2 };
-	const char *name;
-	json_t *value;
 
 	pk_json_object(&j, NULL);
-	json_object_foreach (about, name, value)
+	DOC_MEMBERS (about, name, value)
 		value_write(&j, name, value);
 	pk_json_int(&j, "exit_status", exit_status);
 	for (size_t stream = 0; stream < OUTPUT_STREAMS; stream++)

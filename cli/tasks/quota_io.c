@@ -25,10 +25,9 @@ static int load_quotas(struct remote *r, const char *role, json_t **quotas)
 /* {"cpus": 4} becomes {"cpus": {"value": 4}}. */
 static json_t *as_values(json_t *scalars)
 {
-	json_t *values = json_object(), *value;
-	const char *name;
+	json_t *values = json_object();
 
-	json_object_foreach (scalars, name, value)
+	DOC_MEMBERS (scalars, name, value)
 		json_object_set_new(values, name, json_pack("{s:O}", "value", value));
 	return values;
 }

@@ -64,10 +64,9 @@ int scalars_parse(json_t *into, const char *text, struct pk_err *err)
 
 void scalars_format(json_t *scalars, struct pk_buf *out)
 {
-	const char *name, *comma = "";
-	json_t *value;
+	const char *comma = "";
 
-	json_object_foreach (scalars, name, value) {
+	DOC_MEMBERS (scalars, name, value) {
 		pk_buf_printf(out, "%s%s=%s", comma, name,
 			      amount_of(name, json_number_value(value)).text);
 		comma = ",";

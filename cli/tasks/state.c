@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "cli/local/strs.h"
 #include "mesosproto/resources/well_known.h"
 
 #define AGENTS_EXPLAINED 10
@@ -296,30 +295,26 @@ static double scalar(const json_t *doc, const char *path, const char *name)
 
 static void explain_quota(const json_t *wanted, const json_t *role, struct pk_strs *lines)
 {
-	const char *name;
-	json_t *limit;
-
-	json_object_foreach (value_at(role, "quota.limit"), name, limit) {
+	DOC_MEMBERS (value_at(role, "quota.limit"), name, limit) {
 		double want = json_number_value(json_object_get(wanted, name));
 		double used = scalar(role, "quota.consumed", name);
 
 		if (want > 0 && used + want > json_number_value(limit) + SLACK)
-			strs_printf(lines,
-				    "role %s: its quota limits %s to %s; %s are in use, the task "
-				    "asks for %s",
-				    value_str(role, "name"), name,
-				    amount_of(name, json_number_value(limit)).text,
-				    amount_of(name, used).text, amount_of(name, want).text);
+			pk_strs_printf(
+				lines,
+				"role %s: its quota limits %s to %s; %s are in use, the task "
+				"asks for %s",
+				value_str(role, "name"), name,
+				amount_of(name, json_number_value(limit)).text,
+				amount_of(name, used).text, amount_of(name, want).text);
 	}
 }
 
 static double reserved_for_others(const json_t *agent, const char *role, const char *name)
 {
-	const char *owner;
-	json_t *reserved;
 	double sum = 0;
 
-	json_object_foreach (value_at(agent, "reserved_resources"), owner, reserved) {
+	DOC_MEMBERS (value_at(agent, "reserved_resources"), owner, reserved) {
 		if (!path_is_within(role, owner))
 			sum += json_number_value(json_object_get(reserved, name));
 	}
@@ -357,10 +352,8 @@ static bool explain_resource(const json_t *agent, const char *role, const char *
 static bool explain_agent(json_t *wanted, const char *role, const json_t *agent, struct pk_buf *out)
 {
 	bool large_enough = true;
-	const char *name;
-	json_t *want;
 
-	json_object_foreach (wanted, name, want)
+	DOC_MEMBERS (wanted, name, want)
 		large_enough &= explain_resource(agent, role, name, json_number_value(want), out);
 	if (large_enough && strcmp(agent_state(agent), "active") != 0) {
 		pk_buf_clear(out);
@@ -390,10 +383,10 @@ bool wait_explain(json_t *wanted, const char *role, const json_t *agents, const 
 
 		possible |= explain_agent(wanted, role, agent.at, &why);
 		if (agent.index < AGENTS_EXPLAINED)
-			strs_printf(lines, "%s %s", agent_name(agent.at), pk_buf_str(&why));
+			pk_strs_printf(lines, "%s %s", agent_name(agent.at), pk_buf_str(&why));
 	}
 	if (count > AGENTS_EXPLAINED)
-		strs_printf(lines, "and %zu more: see paddock agents", count - AGENTS_EXPLAINED);
+		pk_strs_printf(lines, "and %zu more: see paddock agents", count - AGENTS_EXPLAINED);
 	if (count == 0)
 		pk_strs_add(lines, pk_bytes_str("the cluster has no agent"));
 	return possible;

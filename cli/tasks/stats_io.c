@@ -129,10 +129,9 @@ static void print_usage(const json_t *list)
 /* Returns {"cpus", "mem"} by agent id. It adds executors up, so that a group counts once. */
 static json_t *use_by_agent(const json_t *first, json_t *second)
 {
-	json_t *all = json_object(), *after;
-	const char *key;
+	json_t *all = json_object();
 
-	json_object_foreach (second, key, after) {
+	DOC_MEMBERS (second, key, after) {
 		pk_text_auto_t *id = pk_strndup(key, strcspn(key, "/"));
 		const json_t *sum = json_object_get(all, id);
 		double cpus = cpus_between(json_object_get(first, key), after);

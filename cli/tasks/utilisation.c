@@ -3,7 +3,6 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "cli/local/strs.h"
 #include "cli/tasks/state.h"
 
 #define EVICTIONS_SHOWN 10
@@ -74,10 +73,7 @@ static void add_row(struct table *t, const json_t *row)
 
 static void add_to_sum(json_t *sum, json_t *amounts)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach (amounts, key, value)
+	DOC_MEMBERS (amounts, key, value)
 		json_object_set_new(sum, key,
 				    json_real(value_real(sum, key) + json_number_value(value)));
 }
@@ -136,11 +132,11 @@ bool slack_explain(const json_t *wanted, const json_t *agents, struct pk_strs *l
 		possible |= fits;
 	}
 	if (utilisation_has_revocable(list))
-		strs_printf(lines, "the most free slack of an agent is %s cpus and %s mem",
-			    amount_of("cpus", most[0]).text, amount_of("mem", most[1]).text);
+		pk_strs_printf(lines, "the most free slack of an agent is %s cpus and %s mem",
+			       amount_of("cpus", most[0]).text, amount_of("mem", most[1]).text);
 	else
-		strs_printf(lines, "no agent offers slack: that needs --paddock.oversubscribe, "
-				   "and tasks that have run for its window");
+		pk_strs_printf(lines, "no agent offers slack: that needs --paddock.oversubscribe, "
+				      "and tasks that have run for its window");
 	return possible;
 }
 

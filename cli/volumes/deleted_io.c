@@ -249,8 +249,6 @@ static long long distance_ms(const json_t *a, const json_t *b)
 static void add_instance(json_t *volumes, const json_t *all, json_t *named)
 {
 	json_auto_t *by_id = json_pack("{sO}", value_str(named, "id"), named);
-	const char *id;
-	json_t *volume;
 
 	DOC_EACH (each, value_at(named, "instance") != NULL ? all : NULL) {
 		const json_t *rival = json_object_get(by_id, value_str(each.at, "id"));
@@ -260,7 +258,7 @@ static void add_instance(json_t *volumes, const json_t *all, json_t *named)
 		    (rival == NULL || distance_ms(each.at, named) < distance_ms(rival, named)))
 			json_object_set(by_id, value_str(each.at, "id"), each.at);
 	}
-	json_object_foreach (by_id, id, volume)
+	DOC_MEMBERS (by_id, id, volume)
 		json_array_append(volumes, volume);
 }
 

@@ -97,8 +97,6 @@ static void ask_scheduler(struct remote *r, struct survey *s, const json_t *fram
 static int survey_take(struct remote *r, struct survey *s)
 {
 	json_auto_t *frameworks = NULL, *tasks = NULL, *external = json_object();
-	const char *name;
-	json_t *volume;
 
 	*s = (struct survey){ .volumes = json_array(), .usage = json_object() };
 	if (remote_masters_of_scheduler(r) != 0 || agent_list(r, &s->agents) != 0 ||
@@ -116,7 +114,7 @@ static int survey_take(struct remote *r, struct survey *s)
 	DOC_EACH (agent, s->agents)
 		volumes_add_usage(s->volumes, agent.at,
 				  json_object_get(s->usage, value_str(agent.at, "id")));
-	json_object_foreach (external, name, volume)
+	DOC_MEMBERS (external, name, volume)
 		json_array_append(s->volumes, volume);
 	return 0;
 }

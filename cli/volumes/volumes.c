@@ -85,10 +85,7 @@ static json_t *persistent_volume(const json_t *agent, const char *role, json_t *
 
 void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *frameworks)
 {
-	const char *role;
-	json_t *resources;
-
-	json_object_foreach (value_at(agent, "reserved_resources_full"), role, resources) {
+	DOC_MEMBERS (value_at(agent, "reserved_resources_full"), role, resources) {
 		DOC_EACH (each, resources) {
 			if (value_text(each.at, "disk.persistence.id") != NULL)
 				json_array_append_new(

@@ -42,6 +42,24 @@ bool pk_strs_has(const struct pk_strs *s, const char *item)
 	return false;
 }
 
+void pk_strs_printf(struct pk_strs *s, const char *fmt, ...)
+{
+	pk_buf_auto_t item = PK_BUF_INIT;
+	va_list args;
+
+	va_start(args, fmt);
+	pk_buf_vprintf(&item, fmt, args);
+	va_end(args);
+	pk_strs_add(s, pk_buf_bytes(&item));
+}
+
+const char *const *pk_strs_argv(struct pk_strs *s)
+{
+	s->items = pk_realloc(s->items, (s->count + 1) * sizeof(*s->items));
+	s->items[s->count] = NULL;
+	return (const char *const *)s->items;
+}
+
 void pk_strs_release(struct pk_strs *s)
 {
 	for (size_t i = 0; i < s->count; i++)

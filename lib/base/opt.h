@@ -43,7 +43,10 @@ struct pk_strs { /* owns its items; PK_STRS_INIT, then pk_strs_release */
 	size_t count;
 };
 #define PK_STRS_INIT ((struct pk_strs){ 0 })
-void pk_strs_add(struct pk_strs *s, struct pk_bytes item); /* copies */
+void pk_strs_add(struct pk_strs *s, struct pk_bytes item);                    /* copies */
+void pk_strs_printf(struct pk_strs *s, const char *fmt, ...) PK_PRINTF(2, 3); /* adds one item */
+/* Returns the items with a NULL behind them. The result is borrowed until the list changes. */
+const char *const *pk_strs_argv(struct pk_strs *s);
 void pk_strs_release(struct pk_strs *s);
 /* A local list of this type is released when its scope ends. It needs an initializer. */
 #define pk_strs_auto_t __attribute__((cleanup(pk_strs_release))) struct pk_strs

@@ -11,10 +11,10 @@ static void add_volume(const json_t *volume, struct pk_strs *out)
 			     : pk_asprintf("%.0f MiB reserved", value_real(volume, "size_mb"));
 
 	if (value_text(volume, "scheduler") != NULL)
-		mig_list_addf(out, "%s, while its volume moves from %s (%s)", owner, host, size);
+		pk_strs_printf(out, "%s, while its volume moves from %s (%s)", owner, host, size);
 	else
-		mig_list_addf(out, "%s, whose framework cannot move its volume from %s (%s)", owner,
-			      host, size);
+		pk_strs_printf(out, "%s, whose framework cannot move its volume from %s (%s)",
+			       owner, host, size);
 	free(size);
 }
 
@@ -98,7 +98,7 @@ void mig_interruptions(const struct mig_mesos *mesos, const json_t *apps, struct
 			add_volume(item, out);
 	json_array_foreach (apps, i, item)
 		if (reason_of(item) != NULL)
-			mig_list_addf(out, "%s, %s", value_str(item, "id"), reason_of(item));
+			pk_strs_printf(out, "%s, %s", value_str(item, "id"), reason_of(item));
 	json_object_foreach (mesos->killed_frameworks, framework, item)
-		mig_list_addf(out, "the tasks of the framework %s that still run then", framework);
+		pk_strs_printf(out, "the tasks of the framework %s that still run then", framework);
 }

@@ -23,7 +23,7 @@ static json_t *ask(struct inventory *v, const char *prefix, const char *path, co
 				      &answer, &err);
 
 	if (status != 200 && status != 404)
-		mig_list_addf(&v->notes, "The %s could not be examined: %s.", what, err.text);
+		pk_strs_printf(&v->notes, "The %s could not be examined: %s.", what, err.text);
 	return answer;
 }
 
@@ -84,18 +84,19 @@ static void examine_host_paths(struct inventory *v, const json_t *apps, const js
 			continue;
 		if (side_lacks(v->run, MIG_TARGET, "agent", path) &&
 		    !side_lacks(v->run, MIG_SOURCE, "agent", path))
-			mig_list_addf(&v->obstacles,
-				      "No agent of the target has the host path %s, which %s uses: "
-				      "copy or create it there.",
-				      path, json_string_value(user));
+			pk_strs_printf(
+				&v->obstacles,
+				"No agent of the target has the host path %s, which %s uses: "
+				"copy or create it there.",
+				path, json_string_value(user));
 		else
-			mig_list_addf(&v->notes,
-				      "The files in the host path %s, which %s uses, do not move.",
-				      path, json_string_value(user));
+			pk_strs_printf(&v->notes,
+				       "The files in the host path %s, which %s uses, do not move.",
+				       path, json_string_value(user));
 	}
 	if (count > HOST_PATHS_MAX)
-		mig_list_addf(&v->notes, "%zu more host paths do not move, and were not examined.",
-			      count - HOST_PATHS_MAX);
+		pk_strs_printf(&v->notes, "%zu more host paths do not move, and were not examined.",
+			       count - HOST_PATHS_MAX);
 }
 
 /* ---- definitions that name a machine ---- */
@@ -113,7 +114,7 @@ static void examine_constraints(struct inventory *v, const json_t *definition)
 		       value_at(definition, "run") != NULL;
 
 	if (host != NULL && may_run && mig_access_has_host(&v->run->access[MIG_SOURCE], host))
-		mig_list_addf(
+		pk_strs_printf(
 			&v->obstacles, "A constraint ties %s to %s, a machine of the source: %s.",
 			value_str(definition, "id"), host,
 			is_of_package(definition)
@@ -141,12 +142,12 @@ static void examine_variables(struct inventory *v, const json_t *definition, jso
 
 	json_object_foreach (variables, name, value)
 		if (names_source(v, json_string_value(value)))
-			mig_list_addf(&v->notes,
-				      "The variable %s of %s names a machine of the source: %s "
-				      "before the end.",
-				      name, value_str(definition, "id"),
-				      is_of_package(definition) ? "update its package"
-								: "change it");
+			pk_strs_printf(&v->notes,
+				       "The variable %s of %s names a machine of the source: %s "
+				       "before the end.",
+				       name, value_str(definition, "id"),
+				       is_of_package(definition) ? "update its package"
+								 : "change it");
 }
 
 static void examine_definitions(struct inventory *v, const json_t *definitions,
@@ -171,13 +172,13 @@ static void examine_unused_volumes(struct inventory *v)
 
 	json_array_foreach (value_at(answer, "persistent"), i, volume)
 		if (mig_volume_is_abandoned(volume))
-			mig_list_addf(&v->notes, "The volume %s is %s, and does not move.",
-				      value_str(volume, "id"), value_str(volume, "state"));
+			pk_strs_printf(&v->notes, "The volume %s is %s, and does not move.",
+				       value_str(volume, "id"), value_str(volume, "state"));
 	json_array_foreach (value_at(answer, "unknown"), i, volume)
-		mig_list_addf(&v->obstacles,
-			      "The volume %s belongs to no app, so it cannot move: see `paddock "
-			      "volume list`.",
-			      value_str(volume, "id"));
+		pk_strs_printf(&v->obstacles,
+			       "The volume %s belongs to no app, so it cannot move: see `paddock "
+			       "volume list`.",
+			       value_str(volume, "id"));
 }
 
 static void examine_deleted_volumes(struct inventory *v, const struct mig_agent *agent)
@@ -188,11 +189,11 @@ static void examine_deleted_volumes(struct inventory *v, const struct mig_agent 
 	size_t i;
 
 	json_array_foreach (value_at(answer, "volumes"), i, volume)
-		mig_list_addf(&v->notes, "The deleted volume %s stays on the source%s.",
-			      value_str(volume, "resource.disk.persistence.id"),
-			      v->run->state.record.phase < MIG_PHASE_DRAIN
-				      ? ", unless you undelete it before phase 5"
-				      : ", like the original of each moved volume");
+		pk_strs_printf(&v->notes, "The deleted volume %s stays on the source%s.",
+			       value_str(volume, "resource.disk.persistence.id"),
+			       v->run->state.record.phase < MIG_PHASE_DRAIN
+				       ? ", unless you undelete it before phase 5"
+				       : ", like the original of each moved volume");
 	free(prefix);
 }
 
@@ -202,16 +203,18 @@ static void examine_backups(struct inventory *v)
 	const char *repository = value_str(status, "schedule.repository");
 
 	if (*repository == '/' && side_lacks(v->run, MIG_TARGET, "store", repository))
-		mig_list_addf(&v->obstacles,
-			      "No control machine of the target has the backup directory %s: mount "
-			      "or copy it there.",
-			      repository);
+		pk_strs_printf(
+			&v->obstacles,
+			"No control machine of the target has the backup directory %s: mount "
+			"or copy it there.",
+			repository);
 	else if (*repository == '/')
-		mig_list_addf(&v->notes, "The earlier backups in the directory %s do not move.",
-			      repository);
+		pk_strs_printf(&v->notes, "The earlier backups in the directory %s do not move.",
+			       repository);
 	if (value_int(status, "dailyKept") > 0)
-		mig_list_addf(&v->notes, "The daily backups stay on the source's control machines. "
-					 "The target makes its own after the end.");
+		pk_strs_printf(&v->notes,
+			       "The daily backups stay on the source's control machines. "
+			       "The target makes its own after the end.");
 }
 
 static void store_list(json_t **field, struct pk_strs *sentences)

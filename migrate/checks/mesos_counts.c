@@ -265,8 +265,8 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 		const json_t *side = json_object_get(sides, id_of(item, "agent_id"));
 
 		if (side != NULL && label_of(framework, DRAIN_FINISHES_LABEL) != NULL)
-			mig_list_addf(&out->side[json_integer_value(side)].jobs, "%s",
-				      value_str(item, "name"));
+			pk_strs_printf(&out->side[json_integer_value(side)].jobs, "%s",
+				       value_str(item, "name"));
 		else if (framework != NULL && scheduler_of(framework) == NULL && side != NULL &&
 			 json_integer_value(side) == MIG_SOURCE)
 			value_set_add(out->killed_frameworks, value_str(framework, "name"));

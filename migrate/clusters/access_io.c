@@ -47,7 +47,7 @@ struct pk_strs mig_access_endpoints(const struct mig_access *a, const char *serv
 		char *endpoint = mig_machine_endpoint(machine, port);
 
 		if (mig_machine_runs(machine, service))
-			mig_list_addf(&all, "%s%s", scheme, endpoint);
+			pk_strs_printf(&all, "%s%s", scheme, endpoint);
 		free(endpoint);
 	}
 	return all;

@@ -48,10 +48,10 @@ static void find_address(struct mig_run *run, struct pk_strs *notes)
 		if (json_equal(address, value_at(found, "address")))
 			value_set_add(value_at(found, "roles"), value_str(machine, "role"));
 		else if (address != NULL)
-			mig_list_addf(notes,
-				      "The further floating address %s of %s does not move: give "
-				      "it to machines of the target before the end.",
-				      json_string_value(address), value_str(machine, "name"));
+			pk_strs_printf(notes,
+				       "The further floating address %s of %s does not move: give "
+				       "it to machines of the target before the end.",
+				       json_string_value(address), value_str(machine, "name"));
 	}
 	json_decref(run->state.record.floating);
 	run->state.record.floating = json_incref(found);
@@ -64,16 +64,17 @@ void mig_floating_survey(struct mig_run *run, struct pk_strs *notes)
 
 	if (address == NULL)
 		return;
-	mig_list_addf(notes,
-		      "The floating address %s moves to the target at the end of the migration.",
-		      address);
+	pk_strs_printf(notes,
+		       "The floating address %s moves to the target at the end of the migration.",
+		       address);
 	json_auto_t *early = run->state.record.phase == MIG_PHASE_NONE ? contenders(run) : NULL;
 
 	if (json_array_size(early) > 0)
-		mig_list_addf(notes,
-			      "The empty target has that address too, and can take it from the "
-			      "source now: remove it with `paddock node settings %s " ADDRESS "=`.",
-			      value_str(json_array_get(early, 0), "name"));
+		pk_strs_printf(notes,
+			       "The empty target has that address too, and can take it from the "
+			       "source now: remove it with `paddock node settings %s " ADDRESS
+			       "=`.",
+			       value_str(json_array_get(early, 0), "name"));
 }
 
 /* Returns owned: the target's machines with a role that has the address on the source, or else all. A machine with

@@ -52,8 +52,8 @@ static void note_keys(struct pk_strs *notes, const json_t *target, const char *w
 	     at = json_object_iter_next(settings, at))
 		pk_buf_printf(&keys, "%s%s", keys.len > 0 ? ", " : "", json_object_iter_key(at));
 	if (keys.len > 0)
-		mig_list_addf(notes, "%s %s: %s.", value_str(target, "name"), words,
-			      pk_buf_str(&keys));
+		pk_strs_printf(notes, "%s %s: %s.", value_str(target, "name"), words,
+			       pk_buf_str(&keys));
 	pk_buf_release(&keys);
 }
 

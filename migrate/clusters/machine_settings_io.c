@@ -19,8 +19,8 @@ static json_t *describe(struct mig_run *run, enum mig_side side, const json_t *m
 				      &err);
 
 	if (status != 200) {
-		mig_list_addf(notes, "The settings of %s could not be examined: %s.", name,
-			      err.text);
+		pk_strs_printf(notes, "The settings of %s could not be examined: %s.", name,
+			       err.text);
 		return NULL;
 	}
 	return json_pack("{ss ss ss so*}", "name", name, "address", value_str(machine, "address"),

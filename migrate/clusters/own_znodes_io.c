@@ -29,7 +29,7 @@ int mig_roots_read(struct mig_ensemble *e, struct mig_roots *out, struct pk_err 
 			pk_strs_add(&out->closed, path);
 			for (size_t j = 0; j < PK_COUNT(record_folders); j++)
 				if (!mig_session_lacks(e, text, record_folders[j]))
-					mig_list_addf(&out->own, "%s%s", text, record_folders[j]);
+					pk_strs_printf(&out->own, "%s%s", text, record_folders[j]);
 		}
 		free(text);
 	}

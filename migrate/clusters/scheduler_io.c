@@ -83,7 +83,7 @@ void mig_scheduler_interruptions(struct mig_run *run, struct pk_strs *out)
 	    mig_scheduler_call(run, mesos->scheduler,
 			       (struct mig_request){ "GET", "/v2/apps", NULL }, &answer,
 			       &PK_ERR_INIT) != 200)
-		mig_list_addf(out, "perhaps further apps, which the scheduler has not listed");
+		pk_strs_printf(out, "perhaps further apps, which the scheduler has not listed");
 	mig_interruptions(mesos, value_at(answer, "apps"), out);
 }
 
