@@ -1,4 +1,5 @@
 """The last release, built once from the repository's history. Tests run no earlier one."""
+import fcntl
 import os
 import subprocess
 import sys
@@ -36,10 +37,10 @@ def package() -> Path:
     new_site(), because building needs a network."""
     if given := os.environ.get("RELEASED_PACKAGE"):
         return Path(given)
-    directory = build()
-    built = next(directory.parent.glob("paddock_*.deb"), None)
-    subprocess.run(["flock", directory, "true"], check=True)  # Another suite may still be writing that file.
-    return built or next(build("deb").parent.glob("paddock_*.deb"))
+    source = build().parent
+    with open(source / "package.lock", "wb") as lock:  # A second build would delete the file that a test is using.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return next(source.glob("paddock_*.deb"), None) or next(build("deb").parent.glob("paddock_*.deb"))
 
 
 if __name__ == "__main__":
