@@ -311,6 +311,7 @@ static void catch_up(struct master *m, struct agent *g,
 		if (t->owes_answer)
 			task_reconcile(m, t);
 	}
+	agent_answer_questions(m, g);
 }
 
 void agent_take_report(struct master *m, struct agent *g, enum agent_past past,

@@ -53,6 +53,7 @@ void agent_drop(struct master *m, struct agent *g)
 	resources_release(&g->total);
 	resources_release(&g->estimate);
 	pk_buf_release(&g->earlier_totals);
+	pk_buf_release(&g->questions);
 	pk_arena_release(&g->memory);
 	free(g->id);
 	free(g);
@@ -342,6 +343,7 @@ static void lose(struct master *m, struct agent *g, enum agent_state state, stru
 	agent_set_state(m, g, state);
 	TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent)
 		lose_task(m, t, v);
+	agent_answer_questions(m, g);
 	if (!was_present)
 		return;
 	COUNT(m, AGENT_REMOVALS);

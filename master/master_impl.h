@@ -291,6 +291,8 @@ void task_acknowledge(struct master *m, struct framework *f,
 		      const Mesos__Scheduler__Call__Acknowledge *a);
 void task_kill(struct master *m, struct framework *f, const Mesos__Scheduler__Call__Kill *kill);
 void task_reconcile(struct master *m, struct task *t);
+/* Answers the reconciliations of unknown tasks that have waited for a recovered agent to return or to be lost. */
+void agent_answer_questions(struct master *m, struct agent *g);
 void tasks_reconcile(struct master *m, struct framework *f,
 		     const Mesos__Scheduler__Call__Reconcile *r);
 

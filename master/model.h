@@ -208,6 +208,8 @@ struct agent {
 	struct pk_buf earlier_totals; /* missed_changes.h */
 	bool has_doubled_volume; /* another agent was heard with one of its volumes: doubled_volumes.h */
 	bool withholds;          /* the allocator offers not all of its resources for that reason */
+	struct pk_buf
+		questions; /* reconciliations of unknown tasks: pairs of a framework's and a task's id */
 	struct tasks tasks;
 	struct executors executors;
 	size_t executor_count;

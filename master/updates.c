@@ -261,6 +261,15 @@ void task_reconcile(struct master *m, struct task *t)
 	pk_arena_release(&memory);
 }
 
+/* The task's launch may have been lost with the previous leader, and its framework may not ask again for minutes. */
+static void keep_question(struct agent *g, const char *framework, const char *task)
+{
+	enum { QUESTIONS_BYTES_MAX = 65536 };
+
+	if (g->questions.len + strlen(framework) + strlen(task) < QUESTIONS_BYTES_MAX)
+		pk_buf_printf(&g->questions, "%s%c%s%c", framework, '\0', task, '\0');
+}
+
 static void reconcile_unknown(struct master *m, struct framework *f, Mesos__TaskID *id,
 			      Mesos__AgentID *agent)
 {
@@ -274,11 +283,14 @@ static void reconcile_unknown(struct master *m, struct framework *f, Mesos__Task
 		[AGENT_GONE] = { STATE(GONE_BY_OPERATOR), REASON(RECONCILIATION),
 				 "Reconciliation: Task is gone" },
 	};
-	const struct agent *g = agent != NULL ? agent_find(m, agent->value) : NULL;
+	struct agent *g = agent != NULL ? agent_find(m, agent->value) : NULL;
 
 	bool may_return = g != NULL ? g->state == AGENT_RECOVERED : succession_awaits_agents(m);
-	if (may_return && !MUTANT(master_answers_too_early))
+	if (may_return && !MUTANT(master_answers_too_early)) {
+		if (g != NULL)
+			keep_question(g, f->info->id->value, id->value);
 		return;
+	}
 	Mesos__TaskStatus *s = status_new(m, f, g != NULL ? by_agent[g->state] : unknown,
 					  &m->scratch);
 	s->task_id = id;
@@ -290,6 +302,33 @@ static void reconcile_unknown(struct master *m, struct framework *f, Mesos__Task
 	tell(m, f, s);
 }
 
+static void reconcile_one(struct master *m, struct framework *f, Mesos__TaskID *id,
+			  Mesos__AgentID *agent)
+{
+	struct task *t = task_find(f, id->value);
+
+	if (t != NULL)
+		task_reconcile(m, t);
+	else
+		reconcile_unknown(m, f, id, agent);
+}
+
+void agent_answer_questions(struct master *m, struct agent *g)
+{
+	PK_ASSERT(g->state != AGENT_RECOVERED);
+	for (size_t at = 0; at < g->questions.len;) {
+		char *framework = (char *)g->questions.data + at;
+		struct framework *f = framework_find(m, framework);
+		Mesos__TaskID id = MESOS__TASK_ID__INIT;
+
+		id.value = framework + strlen(framework) + 1;
+		at += strlen(framework) + strlen(id.value) + 2;
+		if (f != NULL)
+			reconcile_one(m, f, &id, g->info->id);
+	}
+	pk_buf_release(&g->questions);
+}
+
 void tasks_reconcile(struct master *m, struct framework *f,
 		     const Mesos__Scheduler__Call__Reconcile *r)
 {
@@ -297,14 +336,8 @@ void tasks_reconcile(struct master *m, struct framework *f,
 	for (struct task *t = f->tasks; r->n_tasks == 0 && t != NULL; t = t->hh.next)
 		if (t->told != STATE(UNREACHABLE))
 			task_reconcile(m, t);
-	for (size_t i = 0; i < r->n_tasks; i++) {
-		struct task *t = task_find(f, r->tasks[i]->task_id->value);
-
-		if (t != NULL)
-			task_reconcile(m, t);
-		else
-			reconcile_unknown(m, f, r->tasks[i]->task_id, r->tasks[i]->agent_id);
-	}
+	for (size_t i = 0; i < r->n_tasks; i++)
+		reconcile_one(m, f, r->tasks[i]->task_id, r->tasks[i]->agent_id);
 }
 
 void task_kill(struct master *m, struct framework *f, const Mesos__Scheduler__Call__Kill *kill)

@@ -91,7 +91,8 @@ class Workstation:
                      0.01)
         finally:
             process.kill()
-        output = process.communicate()[0]
+            output = process.communicate()[0]
+            print(f"$ {line}\n{output}", flush=True)
         if process.returncode > 0:
             raise AssertionError(f"{line}: status {process.returncode}:\n{output}")
         return process.returncode != 0

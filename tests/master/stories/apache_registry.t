@@ -31,6 +31,7 @@ o1 REACTIVATE_AGENT {agent_id: #resting}
 	f1 <- OFFERS m3-O1 resting <cpus:2> r
 o1 DRAIN_AGENT {agent_id: #away}
 elapse 30000
+	f1 <- UPDATE y TASK_UNREACHABLE "Reconciliation: Task is unreachable" away REASON_RECONCILIATION +nanoseconds
 	f1 <- FAILURE away
 failover
 f1 $subscribe(r)

@@ -32,6 +32,7 @@ a1 $reregister(cpus:4|, tasks: [$runs(running)])
 	a1 <- RunTask @0.0.0.0:0 unheard m1-S0 <cpus:1>
 	f1 <- UPDATE unheard TASK_STAGING "Reconciliation: Latest task state" m1-S0 REASON_RECONCILIATION
 	a1 <- KillTask running
+	f1 <- UPDATE x TASK_GONE "Reconciliation: Task is unknown to the agent" m1-S0 REASON_RECONCILIATION
 	f1 <- OFFERS m2-O0 m1-S0 <cpus:2> r
 # This report may have crossed the launch: the agent is asked.
 a1 $reregister(cpus:4|, tasks: [$runs(running)])
