@@ -127,7 +127,8 @@ def test_shop_comes_back() -> None:
         machine.boot()
         check_shop()
 
-        machine.run(f"mkdir -p /srv/backups; paddock backups schedule {repository} --volumes /{GROUP}")
+        machine.run(f"mkdir -p /srv/backups; paddock backups schedule {repository} --volumes /{GROUP} "
+                    "--exclude-volumes /shop/db")
         machine.wait_says("paddock backups run --here", "the volumes of 2 services")
         machine.run(f"paddock cluster leave --force --yes; {INIT_PLAIN}")
         machine.run(f"paddock backups restore {repository}", says="the volumes of 2 services")
