@@ -115,7 +115,8 @@ def still(name: str, prepare: str = "true") -> dict[str, Any]:
 
 
 def inside(c: SecureCluster, name: str, command: str) -> str:
-    return c.paddock("exec", c.running_tasks(f"/shop/{name}")[0]["id"], "--", "sh", "-c", command).strip()
+    task = wait_for(f"a task of {name}", lambda: c.running_tasks(f"/shop/{name}"))[0]
+    return c.paddock("exec", task["id"], "--", "sh", "-c", command).strip()
 
 
 def exported(repository: str, name: str) -> bytes:
@@ -157,8 +158,9 @@ def test_one_app_spoils_no_other_backup() -> None:
         inside(c, "bad", "test -e finished")
         c.paddock("backups", "unschedule")
 
+        old_tasks = {c.running_tasks(f"/shop/{name}")[0]["id"] for name in ("good", "bad")}
         backups(c, "restore", repository, "--only=shop", "--yes")
-        settle(c)
+        assert old_tasks.isdisjoint(task["id"] for name in ("good", "bad") for task in c.running_tasks(f"/shop/{name}"))
         assert [inside(c, name, "cat data/rows") for name in ("good", "bad")] == ["third", "first"], "the restored data"
 
 

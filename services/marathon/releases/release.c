@@ -554,6 +554,19 @@ static void step_committing(struct marathon *m, struct release *r)
 			&jobs))
 		return;
 	note_refusals(r, jobs);
+	/* A write that such a task took after the end of the restore would be lost. */
+	const struct instance *old = volume_steps_find_old_user(m, p);
+
+	pk_buf_clear(&r->message);
+	if (old != NULL) {
+		pk_buf_printf(&r->message, "%s has not stopped yet, and has the replaced data.",
+			      instance_id(old).text);
+		if (!is_late(m, r, UNDO_MS))
+			return;
+		json_auto_t *late = json_pack("{s[o]}", "refused",
+					      value_string(pk_buf_str(&r->message)));
+		note_refusals(r, late);
+	}
 	enter(m, r, RELEASE_SUCCEEDED);
 }
 

@@ -137,6 +137,28 @@ void volume_steps_commit(struct marathon *m, const struct release_plan *p)
 		declare(m, p->volumes_before, p->volumes);
 }
 
+const struct instance *volume_steps_find_old_user(const struct marathon *m,
+						  const struct release_plan *p)
+{
+	const char *name;
+	json_t *filling;
+
+	json_object_foreach (p->fillings, name, filling) {
+		struct volume_set *set = volume_set_find(m, name);
+
+		if (set == NULL)
+			continue;
+		VOLUMES_EACH (v, set) {
+			const struct instance *i = claims_task_on(m, v);
+
+			if (volume_has(v, MARK_DOOMED) && i != NULL &&
+			    i->phase != PHASE_UNREACHABLE)
+				return i;
+		}
+	}
+	return NULL;
+}
+
 void volume_steps_cancel(struct marathon *m, const struct release_plan *p, bool is_current)
 {
 	end_fillings(m, p, false, is_current);

@@ -22,6 +22,9 @@ json_t *volume_steps_describe(const struct marathon *m, const struct release_pla
 			      struct pk_buf *why);
 /* Gives the filled volumes their slots, destroys those that they replace, and leaves exactly the plan's declarations. */
 void volume_steps_commit(struct marathon *m, const struct release_plan *p);
+/* Returns a task that still has a volume which the commit has replaced, or NULL. An unreachable task does not count. */
+const struct instance *volume_steps_find_old_user(const struct marathon *m,
+						  const struct release_plan *p);
 /* Brings back the earlier declarations, and gives up the volumes of a restore. Unless the release's record
  * `is_current`, the restore may have been committed in a state that the store has lost, and they are only set aside. */
 void volume_steps_cancel(struct marathon *m, const struct release_plan *p, bool is_current);
