@@ -67,7 +67,8 @@ static void print_identity(struct to *t, bool is_serving)
 	const struct commands_config *c = &t->c->cfg;
 	struct pk_buf text = PK_BUF_INIT;
 
-	if (is_serving) {
+	/* The two sides of a migration are different stores, and yet a client may use both. */
+	if (is_serving && server_owns_tree(c->server)) {
 		const struct tree_meta *m = tree_meta(server_tree(c->server));
 
 		pk_buf_printf(t->out, "Store id: %016" PRIx64 "\nTree digest: %016" PRIx64 "\n",

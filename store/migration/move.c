@@ -19,6 +19,11 @@ bool move_owns(const struct move *m)
 	return m->rec.stage == ZK_MOVE_ALONE || m->rec.stage == ZK_MOVE_OWNER;
 }
 
+bool server_owns_tree(const struct server *s)
+{
+	return move_owns(s->move);
+}
+
 bool move_serves(const struct server *s)
 {
 	return move_owns(s->move) || s->move->rec.linked;

@@ -266,6 +266,8 @@ void server_peer_down(struct server *s,
 		      uint64_t peer_id); /* its channel broke: what was sent may be lost */
 
 /* ---- the source of a migration ---- */
+/* Returns false while this store follows another cluster, whose tree it then serves. */
+bool server_owns_tree(const struct server *s);
 void server_source_opened(struct server *s);
 void server_source_bytes(struct server *s, struct pk_bytes bytes);
 void server_source_closed(struct server *s, const char *reason);

@@ -124,6 +124,8 @@ def test_moves() -> None:
                               says=r"ok +target_reads_secrets.*\n +ok +audit_trail_copied.*\n +ok +agents_accept")
             if phase in (4, 5):
                 move.check_networks_are_joined()
+                status = move.old[0].run("paddock status || true")
+                assert f"{move.new[0].ip}:2181" in status and "serve different" not in status
         move.cluster.check_writes()  # The client may still be connecting again after the hand-over.
         move.desk.run(manual("End")[0], 1, "would drop its 1 clients")
         move.point_clients_to(move.new)
