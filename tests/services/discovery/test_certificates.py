@@ -69,7 +69,8 @@ def test_too_many_are_reported() -> None:
                     one.request("PUT", f"/secrets/v1/secret/default/certificates/{number}", '{"value": "x"}',
                                 {"Content-Type": "application/json"})
                     answer = one.getresponse()
-                    assert answer.status == 201, f"secret {number}: {answer.read()!r}"
+                    body = answer.read()  # The connection takes no further request before that.
+                    assert answer.status == 201, f"secret {number}: {body!r}"
 
         def is_reported() -> bool:
             c.request("GET", url, identity=balancer)

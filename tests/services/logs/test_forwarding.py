@@ -265,7 +265,7 @@ def test_daemon_files_under_logrotate() -> None:
         link.symlink_to(log)
         with forwarding(folder, flags) as f:
             f.wait_metric("forwarded_lines_total", 10)
-        expect_in("a link", f"{link} is a link", f.log())
+        expect_in("a link", f'logs.not_a_file path="{link}" note="it is a link', f.log())
         link.unlink()
         for first in 11, 21:
             write(first, first + 9)

@@ -34,8 +34,9 @@ describe("the map in the site of a secure cluster", () => {
   }
 
   async function logIn(user: string) {
-    await tab.page.context().clearCookies();
+    // An open page would notice the missing cookie, and go to the login by itself.
     await tab.page.goto("about:blank");
+    await tab.page.context().clearCookies();
     await tab.page.goto(`${site}/ui/`);
     await tab.page.locator("input[name=uid]").fill(user);
     await tab.page.locator("input[type=password]").fill(passwords.get(user) ?? "");
