@@ -1,4 +1,5 @@
 """Each control of the map has the result that Docker, Kubernetes or the host shows, and the page after a reload."""
+import json
 import re
 from pathlib import Path
 from typing import Any
@@ -6,7 +7,9 @@ from typing import Any
 import pytest
 from lab.fixtures import Factory
 from lab.map_sources import CONFIRMATION, HOST, MapSources
+from lab.scope import node
 from lab.site_user import SiteUser
+from lab.websocket import TEXT, WebSocket
 
 # The probe sees all processes of the host, so a fault in another test's cluster would replace the map's heading.
 pytestmark = [pytest.mark.release, pytest.mark.alone,
@@ -161,6 +164,24 @@ def test_a_control_of_a_plugin_asks_if_the_plugin_wants_that(user: SiteUser, sou
     assert sources.plugin.orders == ["spin", "halt"]
     user.page.reload()
     user.tab.shows("Orders: spin halt.")
+
+
+def test_a_host_of_a_weave_probe_is_cordoned(user: SiteUser, person: str) -> None:
+    """Only Weave Scope's probe offers this control, so the test plays that probe."""
+    name, cordon, cluster = f"worker-of-{person}", "kubernetes_cordon_node", user.cluster
+    probe, url = {"X-Scope-Probe-ID": name}, f"{user.origin}/scope/api"
+    host = node("host", f"{name};<host>", {"host_name": name, "control_probe_id": name, "active_controls": cordon})
+    report = {"Host": {"nodes": {host["id"]: host}, "controls": {cordon: {"id": cordon, "human": "Cordon"}}}}
+    with WebSocket(f"{url}/control/ws", probe, cluster.tls(cluster.admin)) as link:
+        assert cluster.request("POST", f"{url}/report", report, probe, cluster.admin).status == 200
+        user.open("Cordon", user.choose_on_map("hosts", f"label:{name}"))
+        user.tells("Kubernetes places no new pods on this host.")
+        user.next(f"Cordon {name}")
+        head, call = link.json()["Request"], link.json()["Value"]
+        assert (call["NodeID"], call["Control"]) == (host["id"], cordon)
+        link.send(json.dumps({"Response": {**head, "Error": ""}}).encode(), TEXT)
+        link.send(b'{"Value": {}}', TEXT)
+        user.dialog.waitFor(state="detached")
 
 
 def test_a_team_sees_only_its_own_tasks(user: SiteUser, sources: MapSources) -> None:
