@@ -11,7 +11,8 @@
 #include "base/bytes.h"
 
 #define LOGIN_PAGE_PATH "/acs/api/v1/auth/login.html"
-#define HTML_POLICY     "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
+#define HTML_POLICY                                                                                \
+	"default-src 'none'; img-src 'self'; style-src 'unsafe-inline'; frame-ancestors 'none'"
 
 /* Returns `next` (may be NULL) if it is a path on this server, and else "/". */
 const char *html_safe_target(const char *next);
