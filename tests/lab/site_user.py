@@ -57,7 +57,7 @@ class SiteUser:
         wait_for("the button to be enabled", target.isEnabled)
         box, window = target.boundingBox(), self.page.viewportSize()
         assert box["y"] + box["height"] <= window["height"] and box["x"] + box["width"] <= window["width"], box
-        self.page.mouse.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2, clickCount=count)
+        target.click(clickCount=count)  # It aims again if an answer of the server makes the dialog grow.
 
     def button(self, name: str, within: Any = None) -> Any:
         return (within or self.page).getByRole("button", name=name, exact=True).first()
