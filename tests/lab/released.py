@@ -40,7 +40,9 @@ def package() -> Path:
     source = build().parent
     with open(source / "package.lock", "wb") as lock:  # A second build would delete the file that a test is using.
         fcntl.flock(lock, fcntl.LOCK_EX)
-        return next(source.glob("paddock_*.deb"), None) or next(build("deb").parent.glob("paddock_*.deb"))
+        if not any(source.glob("paddock_*.deb")):
+            build("deb")
+        return next(source.glob("paddock_*.deb"))
 
 
 if __name__ == "__main__":
