@@ -431,7 +431,10 @@ def scheduled_backups(c: Cluster, upgrades: bool = False) -> Iterator[None]:
 
 
 def upgrade(trial: Trial) -> None:
-    c, tasks = trial.cluster, {w: w.tasks() for w in trial.remaining()}
+    """The last release holds a shared volume with an app called volumes-NAME. Only its task may end."""
+    c = trial.cluster
+    tasks = {w: {task: place for task, place in w.tasks().items() if "_volumes-" not in task}
+             for w in trial.remaining()}
     c.site.package = c.site.built_package
     with scheduled_backups(c, upgrades=True):
         for machine in c.machines:

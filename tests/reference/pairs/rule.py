@@ -84,7 +84,8 @@ def follow_status(workload: Workload) -> None:
             return True
         with contextlib.suppress(*ERRORS):
             said[:] = complaints(workload)
-        for cure in {cure for text in said for cure in cures_in(text)[:1]} - tried:
+        # One cure may serve several instances that share a volume, so the status is read again after each.
+        for cure in sorted({cure for text in said for cure in cures_in(text)[:1]} - tried)[:1]:
             tried.add(cure)
             workload.cluster.administer(cure)
         return False
