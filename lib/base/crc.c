@@ -42,7 +42,8 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, con
 	return (uint32_t)c;
 }
 
-#define STRIPE_BYTES 512
+#define CACHE_LINE_BYTES 64
+#define STRIPE_BYTES     512
 #define STRIPE_FACTOR                                                                              \
 	0xdd7e3b0c /* x^(8 * STRIPE_BYTES - 33) modulo the polynomial, bit-reflected */
 #define STRIPED __attribute__((target("sse4.2,pclmul")))
@@ -62,6 +63,9 @@ STRIPED static uint32_t crc32c_striped(uint32_t crc, const uint8_t *at, size_t l
 	for (; len >= 3 * STRIPE_BYTES; at += 3 * STRIPE_BYTES, len -= 3 * STRIPE_BYTES) {
 		uint64_t first = crc, second = 0, third = 0;
 
+		/* The processor does not foresee three short streams. A prefetch never faults. */
+		for (size_t i = 0; i < 3 * STRIPE_BYTES; i += CACHE_LINE_BYTES)
+			__builtin_prefetch((const void *)((uintptr_t)at + 6 * STRIPE_BYTES + i));
 		for (size_t i = 0; i < STRIPE_BYTES; i += 8) {
 			first = _mm_crc32_u64(first, pk_get_le64(at + i));
 			second = _mm_crc32_u64(second, pk_get_le64(at + STRIPE_BYTES + i));

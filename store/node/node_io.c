@@ -29,6 +29,7 @@
 
 #define STOP_WAIT_MS       5000 /* for connections to close, once told */
 #define TRAILING_ENTRIES   4096
+#define PIPELINED_BYTES    (64u << 10)
 #define INSTALL_TIMEOUT_MS 600000
 #define WATCHES_MAX        (16u << 20)
 #define QUIET_LOOK_MS      1000
@@ -402,6 +403,7 @@ static int start_server(struct node *n, struct pk_err *err)
 		.commit_disk_bytes = n->budget.commit_disk_bytes,
 		.waiting_bytes_max = n->budget.waiting_bytes,
 		.backlog_bytes_max = n->budget.backlog_bytes,
+		.pipelined_bytes = PIPELINED_BYTES,
 		.txn_flags = txn_flags(cfg),
 		.jute_bytes_max = (uint32_t)cfg->jute_maxbuffer,
 		.response_bytes_max = CLIENT_QUEUE_BYTES_MAX / 2,

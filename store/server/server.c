@@ -201,6 +201,17 @@ static bool must_wait(struct server *s)
 	return waits;
 }
 
+/* Small packs wait for the entry before them, so that more writes share one sync. A large pack gains nothing by
+ * that: it travels while the disks still write the entries before it. Holders are proposed only behind applied entries. */
+static bool may_propose(const struct server *s, const struct txn_pack *pack)
+{
+	size_t inflight = raft_node_inflight(s->raft);
+
+	return inflight == 0 ||
+	       (s->cfg.pipelined_bytes > 0 && txn_pack_bytes(pack) >= s->cfg.pipelined_bytes &&
+		inflight < SERVER_PIPELINED_MAX && !s->are_holders_due);
+}
+
 static void leader_turn(struct server *s)
 {
 	if (!s->epoch_proposed)
@@ -210,8 +221,8 @@ static void leader_turn(struct server *s)
 	if (s->are_holders_due && s->handover.to == 0 && raft_node_inflight(s->raft) == 0)
 		propose_holders(s);
 	struct txn_pack *pack;
-	while (s->handover.to == 0 && raft_node_inflight(s->raft) < 1 && !must_wait(s) &&
-	       (pack = outbox_front(s->proposals)) != NULL) {
+	while (s->handover.to == 0 && !must_wait(s) &&
+	       (pack = outbox_front(s->proposals)) != NULL && may_propose(s, pack)) {
 		if (!propose_pack(s, pack))
 			break;
 		outbox_sent(s->proposals);

@@ -39,6 +39,7 @@ struct conn;
  * away at once. */
 #define SERVER_AHEAD_MAX     10000
 #define SERVER_ENTRY_BYTES   (1u << 20) /* an entry is closed when it grows past this */
+#define SERVER_PIPELINED_MAX 4          /* entries of a leader that wait for their majority */
 
 enum server_message { /* between servers; the shell frames and authenticates them */
 		      SERVER_MSG_RAFT = 1,
@@ -175,7 +176,9 @@ struct server_config {
 	 * entries with the leader. */
 	uint64_t waiting_bytes_max;
 	uint64_t backlog_bytes_max; /* operations waiting for the log: reading pauses */
-	uint32_t txn_flags;         /* enum txn_flag */
+	uint64_t
+		pipelined_bytes; /* an entry of this size does not wait for those before it; 0: all wait */
+	uint32_t txn_flags; /* enum txn_flag */
 	uint32_t jute_bytes_max;
 	uint32_t response_bytes_max;
 	size_t out_bytes_max;    /* not yet taken by a slow reader: its requests wait */

@@ -228,8 +228,8 @@ struct server {
 	struct {
 		uint64_t index;
 		int64_t at_us;
-	} proposed[4];        /* the entries under way, by index */
-	int64_t outbox_at_us; /* since when something waits in the outbox; 0: nothing */
+	} proposed[SERVER_PIPELINED_MAX]; /* the entries under way, by index */
+	int64_t outbox_at_us;             /* since when something waits in the outbox; 0: nothing */
 	bool was_serving;
 	int64_t unserving_since_ms, led_since_ms;
 	bool dead; /* fatal was called */

@@ -190,8 +190,7 @@ bool tree_entry_begin(struct tree *t, const struct txn_header *h, uint64_t index
 	t->index = index;
 	t->term = term;
 	t->flags = h->flags;
-	/* The proposer never stamps less than the entry before it; a replica need not rely on it.
-	 */
+	/* The leader's clock may have gone back since the entry before this one. */
 	t->time_ms = h->time_ms > t->now.meta.time_ms ? h->time_ms : t->now.meta.time_ms;
 	t->now.meta.time_ms = t->time_ms;
 	return true;

@@ -8,7 +8,8 @@
 #include "tests/store/sim/cluster_client.h"
 #include "tests/store/sim/cluster_impl.h"
 
-#define MOST 8
+#define MOST            8
+#define PIPELINED_BYTES 4096
 
 struct who {
 	struct client *c;
@@ -54,6 +55,7 @@ static struct sim_options options(size_t servers, uint64_t log_bytes)
 				     .commit_pages_bytes = 1 << 20,
 				     .waiting_bytes_max = 1 << 30,
 				     .backlog_bytes_max = 64 << 20,
+				     .pipelined_bytes = PIPELINED_BYTES,
 				     .snapshot_log_bytes = log_bytes,
 				     .trailing_entries = 10,
 				     .segment_bytes = 65536 };
@@ -203,6 +205,41 @@ static void test_replies_come_in_the_order_of_pipelined_requests(void **state)
 	client_ask(c, ZK_OP_EXISTS, "/a", false);
 	sim_run(w->s, 1000);
 	expect(w, 0, "create:0 getData:0 setData:0 getData:0 exists:-101 delete:0 exists:-101 ");
+}
+
+/* Sends ten sets, one in each turn of the leader, and returns the most entries that were under way at once. */
+static size_t most_inflight(struct world *w, struct client *c, size_t value_bytes)
+{
+	struct raft_node *raft = server_raft(sim_server(w->s, sim_leader(w->s)));
+	char value[PIPELINED_BYTES + 1] = { 0 };
+	size_t most = 0;
+
+	memset(value, 'v', value_bytes);
+	for (int i = 0; i < 10; i++) {
+		client_set(c, "/a", value, -1);
+		sim_run(w->s, 2);
+		most = raft_node_inflight(raft) > most ? raft_node_inflight(raft) : most;
+	}
+	sim_run(w->s, 1000);
+	expect(w, 0,
+	       "setData:0 setData:0 setData:0 setData:0 setData:0 "
+	       "setData:0 setData:0 setData:0 setData:0 setData:0 ");
+	return most;
+}
+
+static void test_only_large_entries_are_pipelined(void **state)
+{
+	struct world *w = *state;
+	int l = sim_leader(w->s);
+	struct client *c = join(w, 0, l);
+
+	client_create(c, ZK_OP_CREATE, "/a", "1", 0);
+	sim_run(w->s, 100);
+	expect(w, 0, "create:0 ");
+	sim_slow(w->s, l, (l + 1) % 3, 30 * SIM_MS);
+	sim_slow(w->s, l, (l + 2) % 3, 30 * SIM_MS);
+	assert_int_equal(most_inflight(w, c, 1), 1);
+	assert_in_range(most_inflight(w, c, PIPELINED_BYTES), 2, SERVER_PIPELINED_MAX);
 }
 
 static void test_reads_wait_for_own_writes_only(void **state)
@@ -1719,6 +1756,7 @@ int main(void)
 			test_a_follower_whose_disk_hangs_sends_its_clients_away, setup3, teardown),
 		T(test_replies_come_in_the_order_of_pipelined_requests, setup3),
 		T(test_reads_wait_for_own_writes_only, setup3),
+		T(test_only_large_entries_are_pipelined, setup3),
 		T(test_a_sync_is_shared_by_those_who_ask_in_one_turn, setup1),
 		T(test_a_client_waits_where_the_state_it_saw_is_to_come, setup3),
 		T(test_a_client_is_turned_away_when_the_state_does_not_come, setup3),

@@ -47,7 +47,8 @@ struct sim_options {
 		spares; /* of them: the last but the spares observe, the last wait to be placed */
 	int32_t tick_ms;
 	uint64_t commit_overlay_bytes, commit_log_bytes, commit_pages_bytes, commit_disk_bytes,
-		waiting_bytes_max, backlog_bytes_max, snapshot_log_bytes, trailing_entries;
+		waiting_bytes_max, backlog_bytes_max, pipelined_bytes, snapshot_log_bytes,
+		trailing_entries;
 	uint64_t covered_count; /* of rlog_config */
 	uint32_t segment_bytes;
 	uint32_t txn_flags;                        /* beside TXN_EXTENDED_TYPES */

@@ -842,6 +842,7 @@ void sim_start(struct sim *s, int i)
 				     .commit_disk_bytes = s->o.commit_disk_bytes,
 				     .waiting_bytes_max = s->o.waiting_bytes_max,
 				     .backlog_bytes_max = s->o.backlog_bytes_max,
+				     .pipelined_bytes = s->o.pipelined_bytes,
 				     .txn_flags = TXN_EXTENDED_TYPES | s->o.txn_flags,
 				     .container_check_ms = s->o.container_check_ms,
 				     .container_never_used_ms = s->o.never_used_ms,

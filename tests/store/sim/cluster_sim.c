@@ -221,6 +221,7 @@ static struct sim_options options(struct run *r)
 		.commit_disk_bytes = divided ? 1u << 26 : 0,
 		.waiting_bytes_max = scarce ? 1u << (r->plan->seed % 2 == 0 ? 16 : 17) : 1u << 30,
 		.backlog_bytes_max = 64u << 20,
+		.pipelined_bytes = r->plan->seed % 3 * 128,
 		.snapshot_log_bytes = 1u << pk_rng_range(rng, 13, small ? 16 : 20),
 		.trailing_entries = (uint64_t)pk_rng_range(rng, 1, small ? 30 : 2000),
 		.covered_count = r->plan->seed % (small ? 31 : 301),

@@ -186,6 +186,7 @@ static void open_server(struct host *h, uint64_t id)
 				     .commit_pages_bytes = 1 << 24,
 				     .waiting_bytes_max = 1 << 30,
 				     .backlog_bytes_max = 1 << 24,
+				     .pipelined_bytes = 256,
 				     .response_bytes_max = 1 << 20,
 				     .out_bytes_max = 1 << 20,
 				     .out_total_max = 1 << 24,

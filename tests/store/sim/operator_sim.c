@@ -502,6 +502,7 @@ static bool passes(uint64_t seed, bool verbose)
 					     .commit_disk_bytes = 1 << 24,
 					     .waiting_bytes_max = 1 << 24,
 					     .backlog_bytes_max = 1 << 24,
+					     .pipelined_bytes = seed % 3 * 128,
 					     .snapshot_log_bytes = 16384 << seed % 7,
 					     .trailing_entries = 16,
 					     .segment_bytes = 32768,
