@@ -118,6 +118,13 @@ def test_a_host_name_passes_to_a_renamed_service(site: Site) -> None:
     assert site.visit(NAME) == 200 and site.cluster.running_tasks("/shop/web")
 
 
+def test_a_volume_that_passes_to_a_renamed_service_is_not_offered_for_removal(site: Site) -> None:
+    site.apply(db=site.service(volumes=["rows:/rows"]))
+    said = site.apply(store=site.service(volumes=["rows:/rows"]))
+    assert "takes over the volumes" in said and "volume rm" not in said
+    assert "volume rm" in site.apply(web=site.service())
+
+
 def test_a_rollback_brings_back_a_removed_shared_volume(site: Site) -> None:
     site.apply(a=site.service(IDLE, volumes=["media:/m"]), b=site.service(IDLE, volumes=["media:/m"]))
     site.inside("/shop/a", "echo kept >/m/row")

@@ -133,13 +133,21 @@ void api_faults(struct api_call *c)
 	rest_faults(c->reply, 422, &c->edit.faults);
 }
 
+static bool is_taken_over(const struct deployment *d, const struct volume_set *set)
+{
+	for (const struct change *x = d->changes; x < d->changes + d->change_count; x++)
+		if (x->to != NULL && x->to->claims.set == set)
+			return true;
+	return false;
+}
+
 json_t *api_kept_volumes(const struct api_call *c, const struct deployment *d)
 {
 	json_auto_t *volumes = json_array();
 
 	for (const struct change *x = d->changes; x < d->changes + d->change_count; x++)
 		if (x->to == NULL && x->keeps_volumes && x->from->claims.set != NULL &&
-		    access_sees(c->caller, x->id))
+		    access_sees(c->caller, x->id) && !is_taken_over(d, x->from->claims.set))
 			volume_set_describe(c->m, x->from->claims.set, volumes);
 	return json_array_size(volumes) > 0 ? json_incref(volumes) : NULL;
 }
