@@ -60,7 +60,8 @@ void mig_progress_show(struct mig_progress *p, int64_t done, int64_t total, cons
 	va_start(args, fmt);
 	vfprintf(stderr, fmt, args);
 	va_end(args);
-	if (measured && done > p->done_before)
+	/* The first few items say little about the rate. */
+	if (measured && done - p->done_before > total / 100)
 		fprintf(stderr, ", about %.0f s left",
 			(double)(now - p->began_ms) * (double)(total - done) /
 				(double)(done - p->done_before) / 1000);
