@@ -21,6 +21,11 @@ bench-store: $(PROGRAMS)
 bench-mixes: $(PROGRAMS)
 	@$(PROVE) tests/bench/mixes.py
 
+## make bench-growth   commands and routes on a usual input and on ten times that; PARTS=znodes,apps
+.PHONY: bench-growth
+bench-growth: $(PROGRAMS)
+	@$(PROVE) tests/bench/growth.py
+
 ## make bench-released   the rows of make bench beside the released version; fails if one is worse; ROUNDS=5
 .PHONY: bench-released
 bench-released: $(PROGRAMS)
