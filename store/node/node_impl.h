@@ -70,6 +70,8 @@ struct node {
 	uint64_t client_files, admin_files, peer_files; /* by tls_files_stamp, when last read */
 
 	struct net_timer *tick;
+	int64_t ticked_ms;
+	bool expects_heartbeat; /* the leader's next message will bring the tick after the coming one */
 	struct net_async *list_step;
 	struct net_hook *turn;
 	struct disks *disks;
@@ -122,6 +124,10 @@ void node_drop_initialize(const struct node *n);
 void node_look_at_room(struct node *n);
 /* Returns 0 if damaged data may be set aside, else PK_EFOREIGN with the reason. */
 PK_CHECKED int node_may_heal(const struct node *n, struct pk_err *err);
+/* A follower ticks on its leader's messages, so an idle one wakes only for heartbeats. Its timer takes over when a
+ * heartbeat is late, or when the leader's connection breaks. */
+void node_leader_heard(struct node *n);
+void node_leader_lost(struct node *n);
 /* Moves the damaged data aside, then asks for a restart. Exits the process if that fails. */
 void node_set_aside(struct node *n);
 

@@ -1,6 +1,7 @@
 #include "store/node/node_impl.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -27,13 +28,14 @@
 #include "store/server/audit_log_io.h"
 #include "tree/state_dir_io.h"
 
-#define STOP_WAIT_MS       5000 /* for connections to close, once told */
-#define TRAILING_ENTRIES   4096
-#define PIPELINED_BYTES    (64u << 10)
-#define INSTALL_TIMEOUT_MS 600000
-#define WATCHES_MAX        (16u << 20)
-#define QUIET_LOOK_MS      1000
-#define ROOM_LOOK_MS       200
+#define STOP_WAIT_MS         5000 /* for connections to close, once told */
+#define TRAILING_ENTRIES     4096
+#define PIPELINED_BYTES      (64u << 10)
+#define INSTALL_TIMEOUT_MS   600000
+#define WATCHES_MAX          (16u << 20)
+#define QUIET_LOOK_MS        1000
+#define HEARTBEAT_LATE_TICKS 3 /* a heartbeat is due after two */
+#define ROOM_LOOK_MS         200
 
 uint64_t node_id(const struct store_config *cfg)
 {
@@ -308,11 +310,38 @@ static void review_problems(struct node *n)
 	clients_review_limits(n->clients);
 }
 
+static int64_t tick_ms(const struct node *n)
+{
+	return MAX(n->cfg->heartbeat_ms / 2, 1);
+}
+
+void node_leader_heard(struct node *n)
+{
+	int64_t since_ms = net_now_ms(n->loop) - n->ticked_ms;
+
+	if (n->stopping)
+		return;
+	n->expects_heartbeat = since_ms >= tick_ms(n);
+	net_timer_start(n->tick,
+			n->expects_heartbeat ? 0 : HEARTBEAT_LATE_TICKS * tick_ms(n) - since_ms,
+			tick_ms(n));
+}
+
+void node_leader_lost(struct node *n)
+{
+	n->expects_heartbeat = false;
+	net_timer_start(n->tick, 0, tick_ms(n));
+}
+
 static void on_tick(void *owner)
 {
 	struct node *n = owner;
 
 	node_now(n);
+	n->ticked_ms = net_now_ms(n->loop);
+	if (n->expects_heartbeat)
+		net_timer_start(n->tick, HEARTBEAT_LATE_TICKS * tick_ms(n), tick_ms(n));
+	n->expects_heartbeat = false;
 	if (n->log != NULL)
 		look_at_room_if_due(n);
 	server_tick(n->server);
@@ -755,8 +784,7 @@ int node_start(struct node **out, struct net_loop *loop, const struct store_conf
 	node_started(n, M_DBINITTIME, begun_us);
 	n->turn = net_loop_on_turn(loop, on_turn, n);
 	n->tick = net_timer_new(loop, on_tick, n);
-	int64_t tick_ms = cfg->heartbeat_ms / 2 > 0 ? cfg->heartbeat_ms / 2 : 1;
-	net_timer_start(n->tick, 0, tick_ms);
+	net_timer_start(n->tick, 0, tick_ms(n));
 	const struct tree_meta *m = tree_meta(server_tree(n->server));
 	const struct heal_dirs dirs = node_heal_dirs(cfg);
 	struct heal_record last;
@@ -807,8 +835,7 @@ int node_ask(struct node **out, struct net_loop *loop, const struct store_config
 	}
 	peering_start(n->peering);
 	n->tick = net_timer_new(loop, on_ask_tick, n);
-	int64_t tick_ms = cfg->heartbeat_ms / 2 > 0 ? cfg->heartbeat_ms / 2 : 1;
-	net_timer_start(n->tick, 0, tick_ms);
+	net_timer_start(n->tick, 0, tick_ms(n));
 	*out = n;
 	return 0;
 }

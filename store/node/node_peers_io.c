@@ -76,6 +76,11 @@ void node_peers_serve(struct server_owner *owner)
 
 /* ---- the connections' callbacks ---- */
 
+static bool is_leader(const struct node *n, uint64_t id)
+{
+	return n->raft != NULL && raft_node_leader(n->raft) == id;
+}
+
 static int on_peer_frame(void *owner, uint64_t from_id, uint8_t type, struct pk_bytes body,
 			 struct pk_err *err)
 {
@@ -84,6 +89,8 @@ static int on_peer_frame(void *owner, uint64_t from_id, uint8_t type, struct pk_
 	if (type == 0 || type >= SERVER_MSG_TYPES)
 		return pk_err_set(err, PK_EPROTO, "message type %u is not known", type);
 	node_now(n);
+	if (is_leader(n, from_id))
+		node_leader_heard(n);
 	return server_peer_recv(n->server, from_id, (enum server_message)type, body, err);
 }
 
@@ -127,6 +134,8 @@ static void on_peer_down(void *owner, uint64_t peer_id, bool is_expected)
 	if (n->stopping || n->server == NULL)
 		return;
 	node_now(n);
+	if (is_leader(n, peer_id))
+		node_leader_lost(n);
 	if (is_expected)
 		server_peer_will_return(n->server, peer_id);
 	else
