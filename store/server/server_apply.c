@@ -225,6 +225,8 @@ static void apply_op(struct server *s, const struct txn_header *header, const st
 		lineage_note_op(s, header, op);
 	if (op->type == TXN_IDENTITY)
 		return;
+	if (op->type == ZK_OP_SET_DATA || op->type == ZK_OP_CREATE || op->type == ZK_OP_CREATE2)
+		commits_value_applied(s->commits, op->body.len);
 	if (s->tree_foreign || op->type == TXN_MOVE || op->type == TXN_GUEST) {
 		move_apply(s, header, op, ids, number);
 		return;

@@ -5,15 +5,17 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-#define QUIET_MS         100
-#define QUIET_LOG_BYTES  262144 /* replayed in a few milliseconds */
-#define QUIET_LONG_MS    3000   /* after which even a commit that writes much is made */
-#define EARLY_WRITES     4      /* bytes that an early commit may write for each byte of log */
-#define EARLY_FRACTION   8      /* of commit_log_bytes: worth a commit, if commits are cheap */
-#define EARLY_PAUSE      9      /* between early commits, so many times what the last one took */
-#define NO_ROOM_PAUSE_MS 500
-#define WAITING_COMMITS  3 /* so many times the pages of a due commit may gather behind one */
-#define WAIT_LONG_MS     1000
+#define QUIET_MS           100
+#define QUIET_LOG_BYTES    262144 /* replayed in a few milliseconds */
+#define QUIET_LONG_MS      3000   /* after which even a commit that writes much is made */
+#define EARLY_WRITES       4      /* bytes that an early commit may write for each byte of log */
+#define EARLY_FRACTION     8      /* of commit_log_bytes: worth a commit, if commits are cheap */
+#define EARLY_PAUSE        9      /* between early commits, so many times what the last one took */
+#define NO_ROOM_PAUSE_MS   500
+#define WAITING_COMMITS    3 /* so many times the pages of a due commit may gather behind one */
+#define LARGE_VALUE_BYTES  4096
+#define LARGE_VALUE_FACTOR 3 /* so much more log may gather if it consists of large values */
+#define WAIT_LONG_MS       1000
 
 struct commits {
 	const struct server_config *cfg;
@@ -26,6 +28,7 @@ struct commits {
 	int64_t begun_ms;
 
 	uint64_t log_bytes;       /* applied since the last one began */
+	uint64_t large_bytes;     /* of those, in large values */
 	int64_t applied_ms;       /* when an entry was last applied */
 	int64_t early_ms;         /* when one need not be due yet */
 	uint64_t early_log_bytes; /* and the log that makes such a commit worth its writes */
@@ -57,7 +60,7 @@ void commits_free(struct commits *c)
 void commits_state_is(struct commits *c, const struct tree_meta *durable)
 {
 	c->durable = *durable;
-	c->log_bytes = 0;
+	c->log_bytes = c->large_bytes = 0;
 }
 
 /* ---- when ---- */
@@ -66,6 +69,12 @@ void commits_applied(struct commits *c, size_t log_bytes, int64_t now_ms)
 {
 	c->log_bytes += log_bytes;
 	c->applied_ms = now_ms;
+}
+
+void commits_value_applied(struct commits *c, size_t value_bytes)
+{
+	if (value_bytes >= LARGE_VALUE_BYTES)
+		c->large_bytes += value_bytes;
 }
 
 void commits_want(struct commits *c)
@@ -99,6 +108,14 @@ static uint64_t step_bytes(const struct commits *c)
 	return c->cfg->commit_pages_bytes / 2;
 }
 
+/* Returns the new log, weighted by the time that a restart needs for it. Large values are replayed quickly. So they
+ * wait longer, and more of them are replaced before they are written to LMDB. */
+static uint64_t replay_bytes(const struct commits *c)
+{
+	return c->confined ? c->log_bytes
+			   : c->log_bytes - c->large_bytes + c->large_bytes / LARGE_VALUE_FACTOR;
+}
+
 /* Returns the bytes of changed pages at which a commit is due. The disk must have room for them. */
 static uint64_t due_bytes(const struct commits *c)
 {
@@ -119,7 +136,7 @@ bool commits_are_due(const struct commits *c, const struct kv *kv, int64_t now_m
 		return false;
 	if (c->wanted || kv_commit_unfinished(kv) || (c->sparing_bytes > 0 && c->log_bytes > 0) ||
 	    kv_overlay_bytes(kv) >= c->cfg->commit_overlay_bytes ||
-	    c->log_bytes >= c->cfg->commit_log_bytes || kv_commit_bytes(kv) >= due_bytes(c) ||
+	    replay_bytes(c) >= c->cfg->commit_log_bytes || kv_commit_bytes(kv) >= due_bytes(c) ||
 	    kv_commit_memory_bytes(kv, step_bytes(c)) >= c->cfg->commit_pages_bytes)
 		return true;
 	return c->log_bytes >= c->cfg->commit_log_bytes / EARLY_FRACTION &&
@@ -145,7 +162,7 @@ static bool is_full(const struct commits *c, const struct kv *kv)
 	    job_bytes + kv_overlay_bytes(kv) + next_bytes >= c->sparing_bytes)
 		return true;
 	return job_bytes >= c->cfg->commit_pages_bytes &&
-	       (c->log_bytes >= c->cfg->commit_log_bytes ||
+	       (replay_bytes(c) >= c->cfg->commit_log_bytes ||
 		next_bytes / WAITING_COMMITS >= due_bytes(c));
 }
 
@@ -168,7 +185,7 @@ struct kv_job *commits_begin(struct commits *c, struct kv *kv, struct tree *tree
 	kv_commit_divide(c->job, step_bytes(c), pk_bytes_str(TREE_META_KEY));
 	c->job_meta = *tree_meta(tree);
 	c->begun_ms = now_ms;
-	c->log_bytes = 0;
+	c->log_bytes = c->large_bytes = 0;
 	return c->job;
 }
 
@@ -262,5 +279,6 @@ void commits_check(const struct commits *c)
 {
 	PK_ASSERT(c->job == NULL || c->job_meta.index >= c->durable.index);
 	PK_ASSERT(c->forgiven_ms >= 0 && c->log_bytes <= INT64_MAX);
+	PK_ASSERT(c->large_bytes <= c->log_bytes);
 	PK_ASSERT(!c->no_room || c->again_ms > 0);
 }

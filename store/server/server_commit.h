@@ -26,6 +26,8 @@ void commits_state_is(struct commits *c, const struct tree_meta *durable);
 
 /* Notes that a log entry of that size was applied. */
 void commits_applied(struct commits *c, size_t log_bytes, int64_t now_ms);
+/* Notes that so many bytes of that entry set or create one znode. Call it before commits_applied. */
+void commits_value_applied(struct commits *c, size_t value_bytes);
 /* Asks for a commit as soon as none is under way. */
 void commits_want(struct commits *c);
 /* Lets a pause in the writes make a commit due, since that is the cheapest moment. */

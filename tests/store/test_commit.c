@@ -46,6 +46,28 @@ static void test_cheap_commits_come_early_and_dear_ones_when_due(void **state)
 	commits_free(c);
 }
 
+static void test_large_values_wait_longer_unless_disk_space_is_scarce(void **state)
+{
+	struct fix *f = *state;
+	struct server_config cfg = config();
+	struct commits *c = commits_new(&cfg, tree_meta(f->t));
+
+	commit(f, c, 0, 100); /* no commit comes early for 900 ms */
+	commits_value_applied(c, 150000);
+	commits_applied(c, 150000, 100);
+	assert_false(commits_are_due(c, f->kv, 100));
+	commits_confine(c, true);
+	assert_true(commits_are_due(c, f->kv, 100));
+	commits_confine(c, false);
+	for (int i = 0; i < 10; i++) {
+		assert_false(commits_are_due(c, f->kv, 100));
+		commits_value_applied(c, 3000);
+		commits_applied(c, 3000, 100);
+	}
+	assert_true(commits_are_due(c, f->kv, 100));
+	commits_free(c);
+}
+
 enum { NODES = 4000, NODES_ON_A_LEAF = 20 };
 
 static void create_nodes(struct fix *f, int stride, const char *suffix)
@@ -182,6 +204,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, fix_setup, fix_teardown)
 	const struct CMUnitTest tests[] = {
 		T(test_cheap_commits_come_early_and_dear_ones_when_due),
+		T(test_large_values_wait_longer_unless_disk_space_is_scarce),
 		T(test_changes_on_many_pages_gather_until_they_are_worth_their_writes),
 		T(test_a_commit_may_outgrow_its_memory_unless_disk_space_is_scarce),
 		T(test_what_was_applied_is_durable_once_its_commit_has_ended),
