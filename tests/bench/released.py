@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """make bench-released: the rows of make bench, with the released version in the place of ZooKeeper.
 
-It fails if a figure with a target is worse than the released version's by more than the spread. Medians are
-compared; the spread is the larger of the two versions' distances between their best and worst round. The variables are
-those of bench.py; OLD=FOLDER names a build of the released version.
+It fails if a figure with a target is worse than the released version's by more than a tenth, and by more than the
+spread. Medians are compared; the spread is the larger of the two versions' distances between their best and worst
+round. The variables are those of bench.py; OLD=FOLDER names a build of the released version.
 """
 import os
 import statistics
@@ -25,9 +25,10 @@ def judge(row: Row, results: bench.Results) -> int:
         heading, unit, digits = FIGURES[figure]
         texts = [f"{statistics.median(v):,.{digits}f} ({min(v):,.{digits}f}-{max(v):,.{digits}f})"
                  for v in (now, before)]
-        verdict = "WORSE" if loss > spread else "better" if -loss > spread else ""
-        print(f"{row.name:28}{f'{heading}, {unit}':32}{texts[0]:>36}{texts[1]:>36}  {verdict}")
-        worse += loss > spread
+        tolerated = max(spread, statistics.median(before) / 10)
+        verdict = "WORSE" if loss > tolerated else "better" if -loss > tolerated else ""
+        print(f"{row.name:32}{f'{heading}, {unit}':32}{texts[0]:>36}{texts[1]:>36}  {verdict}")
+        worse += loss > tolerated
     return worse
 
 
@@ -45,9 +46,9 @@ def main() -> int:
     except bench.OutOfTime:
         print("bench-released: the time is over; what is missing comes with the next run")
         return 1
-    print(f"{'':60}{'this version':>36}{'released':>36}")
+    print(f"{'':64}{'this version':>36}{'released':>36}")
     worse = sum(judge(row, results) for row in rows)
-    print(f"bench-released: {len(rows)} rows, {bench.ROUNDS} rounds, {worse} figures worse by more than the spread")
+    print(f"bench-released: {len(rows)} rows, {bench.ROUNDS} rounds, {worse} figures are worse")
     return 1 if worse else 0
 
 

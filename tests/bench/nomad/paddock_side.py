@@ -63,7 +63,11 @@ class Paddock(Side):
         self.url = f"{self.scheme}://{self.info()['leader']}"
 
     def info(self) -> Any:
-        return wait_for("the scheduler", lambda: self.call("GET", f"{self.url}/v2/info")).json()
+        def subscribed() -> Any:
+            answer = self.call("GET", f"{self.url}/v2/info")
+            return answer.json() if answer and answer.json()["marathon_config"]["mesos_leader_ui_url"] else None
+
+        return wait_for("the scheduler to know its master", subscribed)
 
     def submit(self, name: str, command: str, count: int, url: str = "", seconds: float = 10) -> bool:
         app = {"cmd": command, "instances": count, "cpus": 0.01, "mem": 32, "portDefinitions": [], "user": "root"}
