@@ -176,9 +176,8 @@ struct server_config {
 	 * entries with the leader. */
 	uint64_t waiting_bytes_max;
 	uint64_t backlog_bytes_max; /* operations waiting for the log: reading pauses */
-	uint64_t
-		pipelined_bytes; /* an entry of this size does not wait for those before it; 0: all wait */
-	uint32_t txn_flags; /* enum txn_flag */
+	uint64_t pipelined_bytes;   /* an entry of this size waits for no other; 0: all wait */
+	uint32_t txn_flags;         /* enum txn_flag */
 	uint32_t jute_bytes_max;
 	uint32_t response_bytes_max;
 	size_t out_bytes_max;    /* not yet taken by a slow reader: its requests wait */

@@ -245,15 +245,23 @@ static int count_free(struct kv_env *e, uint64_t first, uint64_t *count, struct 
 	return rc == MDB_NOTFOUND ? 0 : kv_env_err(err, rc, "read the free list", e);
 }
 
+static int set_lock_length(const struct kv_env *e, off_t bytes, struct pk_err *err)
+{
+	if (ftruncate(e->lock_fd, bytes) != 0 || fsync(e->lock_fd) != 0)
+		return pk_err_sys(err, errno, "set the length of %s/lock", e->dir);
+	return 0;
+}
+
 /*
  * A file that was cut short would be met as SIGBUS later. LMDB may leave pages at the end unwritten
  * itself when they were freed in the commit that took them, so a short file is sound when all that
  * it lacks is on the free list; it is made longer for that look, and stays so if it is sound.
+ * Meanwhile the file `lock` has the old length, so a crash does not make a damaged file look whole.
  */
 static int check_length(struct kv_env *e, struct pk_err *err)
 {
 	MDB_envinfo info;
-	struct stat st;
+	struct stat st, lock;
 	int fd;
 
 	int rc = mdb_env_info(e->env, &info);
@@ -261,19 +269,25 @@ static int check_length(struct kv_env *e, struct pk_err *err)
 		rc = mdb_env_get_fd(e->env, &fd);
 	if (rc != 0)
 		return kv_env_err(err, rc, "read the environment", e);
-	if (fstat(fd, &st) != 0)
+	if (fstat(fd, &st) != 0 || fstat(e->lock_fd, &lock) != 0)
 		return pk_err_sys(err, errno, "stat %s/data.mdb", e->dir);
-	uint64_t have = (uint64_t)st.st_size / e->page_bytes;
 	uint64_t want = (uint64_t)info.me_last_pgno + 1, free_count = 0;
+	off_t whole_bytes = (off_t)(want * e->page_bytes);
+	off_t bytes = lock.st_size > 0 && st.st_size == whole_bytes ? lock.st_size : st.st_size;
+	uint64_t have = (uint64_t)bytes / e->page_bytes;
 	if (have >= want)
-		return 0;
-	if (ftruncate(fd, (off_t)(want * e->page_bytes)) != 0)
+		return lock.st_size > 0 ? set_lock_length(e, 0, err) : 0;
+	rc = set_lock_length(e, bytes, err);
+	if (rc != 0)
+		return rc;
+	if (ftruncate(fd, whole_bytes) != 0)
 		return pk_err_sys(err, errno, "make %s/data.mdb longer", e->dir);
-	rc = count_free(e, have, &free_count, err);
-	if (rc == 0 && free_count == want - have)
-		return 0;
-	if (ftruncate(fd, st.st_size) != 0) /* else the next open would take it for sound */
+	bool is_sound = count_free(e, have, &free_count, err) == 0 && free_count == want - have;
+	if (!is_sound && (ftruncate(fd, bytes) != 0 || fsync(fd) != 0))
 		return pk_err_sys(err, errno, "make %s/data.mdb short again", e->dir);
+	rc = set_lock_length(e, 0, err);
+	if (rc != 0 || is_sound)
+		return rc;
 	return pk_err_set(err, PK_ECORRUPT,
 			  "%s/data.mdb is cut short: %llu pages of %llu, and only %llu of the "
 			  "missing are free",

@@ -549,6 +549,26 @@ static void test_a_file_cut_short_is_corrupt_each_time_it_is_opened(void **state
 	}
 }
 
+static void test_a_crash_during_the_check_of_a_short_file_hides_no_damage(void **state)
+{
+	struct fix *f = *state;
+	struct pk_err err = PK_ERR_INIT;
+	pk_text_auto_t *lock = pk_asprintf("%s/lock", f->cfg.dir);
+
+	fill(f, 0, 1000);
+	commit(f);
+	kv_close(f->kv);
+	f->kv = NULL;
+	off_t size = data_size(f, -1), short_size = size - 4096;
+	data_size(f, short_size);
+	assert_int_equal(truncate(lock, short_size), 0);
+	data_size(f, size);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(kv_open(&f->kv, &f->cfg, &err), PK_ECORRUPT);
+		assert_non_null(strstr(err.text, "is cut short"));
+	}
+}
+
 static void test_a_file_that_lacks_only_free_pages_is_sound(void **state)
 {
 	struct fix *f = *state;
@@ -801,6 +821,7 @@ int main(void)
 		T(test_a_second_open_of_the_directory_is_refused),
 		T(test_a_file_that_is_no_database_is_corrupt),
 		T(test_a_file_cut_short_is_corrupt_each_time_it_is_opened),
+		T(test_a_crash_during_the_check_of_a_short_file_hides_no_damage),
 		T(test_a_file_that_lacks_only_free_pages_is_sound),
 		T(test_the_map_doubles_under_commits_until_its_most),
 		T(test_new_keys_in_rising_order_fill_their_pages),
