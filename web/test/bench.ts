@@ -48,7 +48,7 @@ try {
   await (await page.context().newCDPSession(page)).send("Network.setCacheDisabled", { cacheDisabled: true });
   console.log("| | median | slowest | target |\n|---|--:|--:|--:|");
   await firstView("the overview", "overview", async () => {
-    await untilText("h1", `of ${Number(agents).toLocaleString("en-US")} agents`);
+    await untilText("h1", `of ${Number(agents).toLocaleString("en-US")} machines`);
     await page.waitForFunction(() => (document.querySelector("canvas")?.height ?? 0) > 0);
   });
   await firstView("the agents", "agents", () => untilText("tbody", "active"));
