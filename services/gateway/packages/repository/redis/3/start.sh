@@ -20,8 +20,8 @@ for module in /usr/local/lib/redis/modules/*.so; do
 done
 # Redis's own user may not enter the folders above the sandbox, so it starts in the volume.
 cd data
-as_owner=
-if [ "$(id -u)" = 0 ] && id redis >/dev/null 2>&1 && command -v setpriv >/dev/null; then
+as_owner= # BusyBox's setpriv cannot change the user, so it is tried first.
+if [ "$(id -u)" = 0 ] && id redis >/dev/null 2>&1 && setpriv --reuid=0 true 2>/dev/null; then
 	chown -R "$(id -u redis):$(id -g redis)" .
 	as_owner="setpriv --reuid=$(id -u redis) --regid=$(id -g redis) --clear-groups"
 fi
