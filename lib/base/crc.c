@@ -63,7 +63,7 @@ STRIPED static uint32_t crc32c_striped(uint32_t crc, const uint8_t *at, size_t l
 	for (; len >= 3 * STRIPE_BYTES; at += 3 * STRIPE_BYTES, len -= 3 * STRIPE_BYTES) {
 		uint64_t first = crc, second = 0, third = 0;
 
-		/* The processor does not foresee three short streams. A prefetch never faults. */
+		/* Large inputs are often not in the cache. A prefetch past the end never faults. */
 		for (size_t i = 0; i < 3 * STRIPE_BYTES; i += CACHE_LINE_BYTES)
 			__builtin_prefetch((const void *)((uintptr_t)at + 6 * STRIPE_BYTES + i));
 		for (size_t i = 0; i < STRIPE_BYTES; i += 8) {

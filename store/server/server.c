@@ -201,8 +201,9 @@ static bool must_wait(struct server *s)
 	return waits;
 }
 
-/* Small packs wait for the entry before them, so that more writes share one sync. A large pack gains nothing by
- * that: it travels while the disks still write the entries before it. Holders are proposed only behind applied entries. */
+/* Small packs wait for the entry before them, so that more writes share one sync. A large pack is sent at once,
+ * while the disks still write the entries before it. While holders are due, every pack waits, because their entry
+ * needs all earlier ones applied. */
 static bool may_propose(const struct server *s, const struct txn_pack *pack)
 {
 	size_t inflight = raft_node_inflight(s->raft);

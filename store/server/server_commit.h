@@ -26,7 +26,7 @@ void commits_state_is(struct commits *c, const struct tree_meta *durable);
 
 /* Notes that a log entry of that size was applied. */
 void commits_applied(struct commits *c, size_t log_bytes, int64_t now_ms);
-/* Notes that so many bytes of that entry set or create one znode. Call it before commits_applied. */
+/* Notes the size of one set or create. Call it before commits_applied is called for its entry. */
 void commits_value_applied(struct commits *c, size_t value_bytes);
 /* Asks for a commit as soon as none is under way. */
 void commits_want(struct commits *c);

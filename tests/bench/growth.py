@@ -19,7 +19,7 @@ from lab.ensemble import Ensemble
 from lab.secure import SecureCluster
 
 FACTOR = 10
-GROWTH_MOST = 15            # The rest is left for caches and for noise.
+GROWTH_MOST = 15            # This exceeds FACTOR, to allow for cache misses and noise.
 NOTICEABLE_SECONDS = 0.1    # A shorter time is never marked.
 USUAL = {"znodes": 20000, "apps": 100, "tasks": 20, "records": 90, "files": 2000, "consistency": 300}
 PASSPHRASE = "a long enough passphrase"
