@@ -25,6 +25,7 @@ from store.owners.store_sessions import refused, session, word
 JARS = ("curator-framework", "curator-client", "zookeeper", "zookeeper-jute", "guava", "slf4j-api", "slf4j-simple",
         "netty-handler", "netty-codec", "netty-buffer", "netty-common", "netty-transport", "netty-resolver",
         "netty-transport-native-epoll", "netty-transport-native-unix-common")
+PARTITION_SECONDS = 8  # A test of this length has only the first hard fault.
 
 
 class Owner:
@@ -87,12 +88,12 @@ def revoke(owner: Owner, servers: str) -> None:
     owner.paddock("client revoke shop", status=1, says="no client certificate")
 
 
-def verdict_with_faults(owner: Owner, count: int, seconds: int, load: str) -> Json:
+def verdict_with_faults(owner: Owner, kind: str, count: int, seconds: int, load: str) -> Json:
     """Lengthens the test until it holds `count` faults, since one may take all its time. Every run must be valid."""
     for length in seconds, 2 * seconds, 4 * seconds:
-        owner.paddock(f"consistency --faults --yes --time={length}s {load} --out=result-{length}",
+        owner.paddock(f"consistency --{kind} --yes --time={length}s {load} --out={kind}-{length}",
                       says="(?m)^valid: .* by Paddock's promises")
-        verdict: Json = json.loads((owner.home / f"result-{length}/verdict.json").read_text())
+        verdict: Json = json.loads((owner.home / f"{kind}-{length}/verdict.json").read_text())
         if len(verdict["faults"]) >= count:
             break
     return verdict
@@ -117,10 +118,12 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
-    verdict = verdict_with_faults(owner, len(faults), seconds, load)
+    verdict = verdict_with_faults(owner, "faults", len(faults), seconds, load)
     assert {fault["name"] for fault in verdict["faults"]} == faults, "the faults"
     leaders = [name for name, states in verdict["states"].items() if any(s["state"] == "leader" for s in states)]
+    assert len(leaders) > 1, f"more than one leader in {leaders}"
+    if "reboot" not in faults:  # The command asks for the states twice a second, and a restart can take less time.
+        verdict = verdict_with_faults(owner, "hard-faults", 1, PARTITION_SECONDS, load)
     seen = {s["state"] for states in verdict["states"].values() for s in states}
     assert seen & {"down", "electing"}, f"a server that does not serve in {seen}"
-    assert len(leaders) > 1, f"more than one leader in {leaders}"
     owner.wait_healthy()
