@@ -350,13 +350,20 @@ void relocation_end(struct marathon *m, struct relocation *r, const char *fmt, .
 	pk_buf_release(&text);
 }
 
+/* A new leader first asks the target about the copy. A move that ended sooner would leave an unknown volume. */
+static bool awaits_evidence(const struct relocation *r)
+{
+	return !r->knows_copy && !r->is_stalled && value_at(r->record, "place") != NULL;
+}
+
 struct volume *relocation_source(struct marathon *m, struct relocation *r)
 {
 	struct volume *v = relocation_volume(m, r, "source");
 
 	if (lasting_obstacle(v) != NULL)
 		relocation_end(m, r, "%s", lasting_obstacle(v));
-	else if (configured_at(m, v) != value_int(r->record, "configuredAt") ||
+	else if ((configured_at(m, v) != value_int(r->record, "configuredAt") &&
+		  !awaits_evidence(r)) ||
 		 json_object_size(volume_disks(v)) != value_count(r->move, "volumes"))
 		relocation_end(m, r, "The app's definition has changed during the move");
 	else

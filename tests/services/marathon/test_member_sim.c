@@ -377,6 +377,26 @@ static void a_command_that_began_before_the_app_grew_again_still_counts(void **s
 	world_release(&s.w);
 }
 
+static void an_update_during_the_move_of_a_former_leader_leaves_no_unknown_volume(void **state)
+{
+	(void)state;
+	for (int ticks = 1; ticks <= 12; ticks++) {
+		struct sim s = { .seed = ticks, .resident = true };
+
+		begin(&s, 3);
+		move_volume(&s, json_object_iter_value(json_object_iter(s.w.tasks)));
+		for (int k = 1; k <= ticks; k++)
+			tick(&s, k == ticks);
+		deploy(&s, "serve");
+		run_for(&s, 30);
+		json_auto_t *volumes = request(&s, json_string("GET /v2/volumes"));
+
+		require(&s, value_count(volumes, "body.unknown") == 0, "a volume is unknown");
+		require(&s, is_at_rest(&s), "the update does not end");
+		world_release(&s.w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -384,6 +404,8 @@ int main(void)
 		cmocka_unit_test(members_whose_checks_fail_together_are_updated_one_at_a_time),
 		cmocka_unit_test(members_that_never_came_up_are_replaced_at_once),
 		cmocka_unit_test(a_command_that_began_before_the_app_grew_again_still_counts),
+		cmocka_unit_test(
+			an_update_during_the_move_of_a_former_leader_leaves_no_unknown_volume),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
