@@ -240,11 +240,11 @@ def test_an_unknown_volume_is_deleted(user: SiteUser, group: str) -> None:
                         if f"{group}_stock#" in json.dumps(resource.get("disk"))]
     volume_id = known["disk"]["persistence"]["id"]
     other = json.loads(json.dumps(known).replace(volume_id.rpartition("#")[2], str(uuid.uuid4())))
-    user.cluster.send_signal("marathon.1", signal.SIGSTOP)  # It would release the reservation before its volume exists.
+    user.cluster.kill("marathon.1", signal.SIGTERM)  # A new scheduler looks for unknown volumes at once.
     try:
         create_volume(user, agent, volume_of(other["disk"]["persistence"]["id"], **other["reservations"][-1]))
     finally:
-        user.cluster.send_signal("marathon.1", signal.SIGCONT)
+        user.cluster.up()
     user.prints(f"/{app} .*unknown|unknown.*/{app} ", "volume", "list")
 
     user.go("volumes")
