@@ -61,7 +61,8 @@ def seeds_of(args):
 
 def command(kind, args, seeds=None):
     if kind == "unit":
-        return ["sh", "-c", " && ".join(f"$(find {O}/tests -type f -name {t})" for t in args)]
+        programs = " ".join(f"$(find {O}/tests -type f -name {t})" for t in args)  # Two folders may share a name.
+        return ["sh", "-c", f"for program in {programs}; do $program || exit; done"]
     count, first = seeds or seeds_of(args)
     if kind == "master":
         return [f"{O}/tests/master/sim/mesos_sim", str(first), str(count)]
