@@ -21,7 +21,7 @@ from image.owner import ApplianceOwner, appliance_owner, step, wait_healthy
 from image.records import WRITE_SECONDS, Records
 from image.releases import FOLDER, command, key, with_default_version
 from image.tap import OWN_IP
-from image.test_database import KEYS, REGISTRY_PORT, install
+from image.test_database import APP, KEYS, REGISTRY_PORT, install
 from lab import conda, debian, package_images, released, web
 from lab.basics import BUILD, die_with_parent, wait_for
 from lab.product_images import layer_from
@@ -124,7 +124,9 @@ class Notes(Records):
 
 
 def check_backups(owner: ApplianceOwner) -> None:
-    """The schedule of the old version must make the next backup, into the same repository."""
+    """The schedule of the old version goes on, and is made again as the manual says, with the same repository."""
+    step(owner.paddock("backups run", status=1, says=f"partial, because the volumes of {APP} are not saved"))
+    step(owner.paddock(f"backups schedule {REPOSITORY} --volumes / --exclude-volumes {APP}"))
     step(owner.paddock("backups run"))
     backups = json.loads(owner.run(f"paddock backups list {REPOSITORY} --json"))
     assert sum(each["complete"] for each in backups) >= 2, "there are complete backups from before and after"
