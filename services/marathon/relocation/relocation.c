@@ -353,7 +353,7 @@ void relocation_end(struct marathon *m, struct relocation *r, const char *fmt, .
 /* A new leader first asks the target about the copy. A move that ended sooner would leave an unknown volume. */
 static bool awaits_evidence(const struct relocation *r)
 {
-	return !r->knows_copy && !r->is_stalled && value_at(r->record, "place") != NULL;
+	return !r->knows_copy && value_at(r->record, "place") != NULL;
 }
 
 struct volume *relocation_source(struct marathon *m, struct relocation *r)
