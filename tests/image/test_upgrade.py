@@ -124,7 +124,7 @@ class Notes(Records):
 
 
 def check_backups(owner: ApplianceOwner) -> None:
-    """The schedule of the old version goes on, and is made again as the manual says, with the same repository."""
+    """The old schedule makes a partial backup. A new one, as the manual advises, makes a complete backup."""
     step(owner.paddock("backups run", status=1, says=f"partial, because the volumes of {APP} are not saved"))
     step(owner.paddock(f"backups schedule {REPOSITORY} --volumes / --exclude-volumes {APP}"))
     step(owner.paddock("backups run"))

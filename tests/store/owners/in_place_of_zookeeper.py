@@ -25,7 +25,7 @@ from store.owners.store_sessions import refused, session, word
 JARS = ("curator-framework", "curator-client", "zookeeper", "zookeeper-jute", "guava", "slf4j-api", "slf4j-simple",
         "netty-handler", "netty-codec", "netty-buffer", "netty-common", "netty-transport", "netty-resolver",
         "netty-transport-native-epoll", "netty-transport-native-unix-common")
-PARTITION_SECONDS = 8  # A test of this length has only the first hard fault.
+PARTITION_SECONDS = 8  # A consistency test of this length causes one partition and no other fault.
 
 
 class Owner:
