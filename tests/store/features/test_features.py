@@ -1,14 +1,17 @@
 """Runs features.py: logins, limits, local sessions, read-only mode, and garbage on every port."""
 import pytest
 
+from lab.namespaces import own_folder
 from lab.programs import run_script
 
 pytestmark = [pytest.mark.isolated("network"), pytest.mark.serial("java")]
 
 
 @pytest.mark.commit
+@pytest.mark.needs("root")
 def test_features() -> None:
-    run_script("tests/store/features/features.py", EXCEPT="slow-readers,limits-silent")
+    with own_folder("/dev/shm"):  # The full disks are measured there, and the simulators write there too.
+        run_script("tests/store/features/features.py", EXCEPT="slow-readers,limits-silent")
 
 
 @pytest.mark.release
