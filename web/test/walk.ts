@@ -13,6 +13,8 @@ import { Cluster, program } from "./cluster";
 import { type Ask, eventually, stageTroubles, TROUBLES } from "./troubles";
 
 const PASSWORD = "a long password for the walk";
+/** An instance of the failing service can end while its page asks for its usage, and Chromium logs every 404. */
+const ENDED_CONTAINER = /status of 404 .*\/paddock\/usage\?container_id=/;
 const JOB = { id: "mail.cleanup", run: { cmd: "echo no such folder >&2; exit 1", cpus: 0.01, mem: 32, disk: 0 } };
 
 describe("every page of the site", () => {
@@ -63,7 +65,8 @@ describe("every page of the site", () => {
     });
     assert.doesNotMatch((await tab.page.locator("h1").textContent()) ?? "", /no such page|has a fault|not answered/);
     await tab.inspect(href.replace(/^#\//, "").replace(/\W+/g, "-").slice(0, 60), ALL_LOOKS);
-    assert.deepEqual(errors.splice(0), []);
+    const unexpected = errors.splice(0).filter((text) => !(href.includes("outbox") && ENDED_CONTAINER.test(text)));
+    assert.deepEqual(unexpected, []);
   }
 
   before(async () => {
