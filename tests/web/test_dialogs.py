@@ -68,7 +68,7 @@ def check_open_dialog(user: SiteUser, name: str) -> None:
         user.page.mouse.move(box["x"] + 10, box["y"] + box["height"] / 2)
 
         def has_reached_the_end() -> Any:
-            user.page.mouse.wheel(0, 5000)
+            user.tab.turnWheel(5000)
             return user.page.evaluate(f"{IS_IN_SIGHT}(document.getElementById('end'))")
 
         user.until(f"the wheel to reach the end of {name} at {size}", has_reached_the_end)

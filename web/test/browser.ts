@@ -1,9 +1,11 @@
 /** Debian's Chromium, headless, with the checks that every page has to pass. */
 import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
 import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 
 const WAIT_MS = Number(process.env.WAIT_MS ?? 120_000);
+const WHEEL_MS = 2000;
 const REPORTED_LETTERS = 1500;
 const WIDE = { width: 1440, height: 900 };
 const NARROW = { width: 400, height: 800 };
@@ -64,6 +66,9 @@ export class Tab {
       .getByLabel(new RegExp(`\\b${label}\\b`))
       .and(this.page.locator("input, textarea"))
       .fill(value);
+
+  /** Chromium may never confirm a turn of the wheel, and Playwright has no time-out for it. So wait for its effect. */
+  turnWheel = (pixels: number) => Promise.race([this.page.mouse.wheel(0, pixels), setTimeout(WHEEL_MS)]);
 
   /** A failure quotes the open dialog, which may say why its button is disabled. */
   async press(name: string): Promise<void> {
