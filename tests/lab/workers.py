@@ -110,12 +110,14 @@ class Worker:
 
 
 def workers_of(tests: list[pytest.Item], folder: Path) -> list[Worker]:
-    """Returns the workers in the order of their starts. Those that take turns or boot machines need the most time."""
+    """Returns the workers in the order of their starts. Those that take turns, drive a browser or boot machines need
+    the most time."""
     groups: dict[str, list[pytest.Item]] = {}
     for test in tests:
         groups.setdefault(argument_of(test, "together") or str(test.path), []).append(test)
     workers = [Worker(group, folder / str(number)) for number, group in enumerate(groups.values())]
-    return sorted(workers, key=lambda one: (one.is_alone, not one.serial, "machines" not in one.needs))
+    return sorted(workers, key=lambda one: (one.is_alone, not one.serial, "browser" not in one.needs,
+                                            "machines" not in one.needs))
 
 
 def run_workers(session: pytest.Session, waiting: list[Worker], prepared: dict[str, Future[Optional[str]]]) -> None:
