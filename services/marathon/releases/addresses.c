@@ -388,7 +388,7 @@ enum address_verdict address_check_step(struct marathon *m, struct address_check
 		if (a->error != NULL)
 			pk_buf_printf(why, " does not answer through the balancer: %s.", a->error);
 		else
-			pk_buf_add_str(why, " is being asked.");
+			pk_buf_add_str(why, " has not answered yet.");
 		if (is_late)
 			pk_buf_add_str(why, " If that is intended, add --no-check-addresses.");
 		verdict = is_late ? ADDRESSES_FAIL : ADDRESSES_PENDING;

@@ -42,7 +42,7 @@ function Consequences({ ids, data }: { ids: string[]; data: Shown }) {
     };
   };
   const { data: answers, error } = usePolled(asked.join(), () => Promise.all(asked.map(ask)), 10_000);
-  if (!answers) return <p>{error ?? "The app is being asked what follows."}</p>;
+  if (!answers) return <p>{error ?? "The effects of this stop are loading."}</p>;
   const sentences = [...new Set(answers.map(({ says }) => says))];
   return (
     <>
