@@ -111,10 +111,9 @@ static int remove_file(const char *path, struct pk_err *err)
 static int wipe(const struct try_rack *rack, struct pk_err *err)
 {
 	static const char *const endings[] = { "raw", "conf", "console", "socket", "qemu.log" };
-	static const char *const names[] = { "ca.pem",           "admin.pem",
-					     "authority.pem",    "cluster.key",
-					     SECRETS_CLUSTER_ID, "nodes.json",
-					     SECRETS_PASSWORD,   TRY_FILE };
+	static const char *const names[] = { "ca.pem",         "admin.pem",        "authority.pem",
+					     "cluster.key",    SECRETS_CLUSTER_ID, "nodes.json",
+					     SECRETS_PASSWORD, SECRETS_ENCRYPTION, TRY_FILE };
 	int rc = 0;
 
 	for (int node = 0; node <= rack->node_count; node++) {

@@ -10,6 +10,8 @@
 
 #define SECRETS_CLUSTER_ID "cluster.id"
 #define SECRETS_PASSWORD   "admin.password"
+/* This empty file keeps a later seed from changing the overlay of a cluster that began without encryption. */
+#define SECRETS_ENCRYPTION "overlay-encrypted"
 
 struct secrets_path {
 	char text[PATH_MAX];

@@ -12,8 +12,6 @@
 #include "seed/trust_io.h"
 
 #define PASSWORD_GROUPS 4
-/* This empty file keeps a later seed from changing the overlay of a cluster that began without encryption. */
-#define ENCRYPTION_MARK "overlay-encrypted"
 
 static int issue_admin(struct remote *r, struct pk_bytes authority, struct pk_buf *out)
 {
@@ -43,7 +41,7 @@ int secure_folder_create(struct remote *r, struct pk_buf *password)
 		      secrets_store(r, "authority.pem", &keys.authority) != 0 ||
 		      secrets_store(r, "cluster.key", &keys.key) != 0 ||
 		      secrets_store(r, "admin.pem", &admin) != 0 ||
-		      secrets_store(r, ENCRYPTION_MARK, &PK_BUF_INIT) != 0 ||
+		      secrets_store(r, SECRETS_ENCRYPTION, &PK_BUF_INIT) != 0 ||
 		      secrets_store(r, "ca.pem", &ca) != 0;
 
 	cluster_keys_release(&keys);
@@ -89,7 +87,7 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 		      seed_store_check_files(seed, &r->err) != 0 ||
 		      credentials_issue(seed, &keys, &r->err) != 0;
 
-	if (seed_text(seed, "members") != NULL && secrets_has(r, ENCRYPTION_MARK))
+	if (seed_text(seed, "members") != NULL && secrets_has(r, SECRETS_ENCRYPTION))
 		value_ensure(seed, SHARED_ENCRYPTION_KEY, json_string("true"));
 	if (!failed && seed_text(seed, "tls.authority") != NULL &&
 	    seed_text(seed, "admin.password") == NULL && secrets_has(r, SECRETS_PASSWORD))
