@@ -10,7 +10,7 @@
 
 #define SECRETS_CLUSTER_ID "cluster.id"
 #define SECRETS_PASSWORD   "admin.password"
-/* This empty file keeps a later seed from changing the overlay of a cluster that began without encryption. */
+/* This empty file says that the cluster began with an encrypted overlay. Without it, seeds do not turn that on. */
 #define SECRETS_ENCRYPTION "overlay-encrypted"
 
 struct secrets_path {

@@ -67,7 +67,7 @@ export class Tab {
       .and(this.page.locator("input, textarea"))
       .fill(value);
 
-  /** Chromium may never confirm a turn of the wheel, and Playwright has no time-out for it. So wait for its effect. */
+  /** Waits at most WHEEL_MS, because Chromium may never confirm the event. The caller must wait for the scrolling. */
   turnWheel = (pixels: number) => Promise.race([this.page.mouse.wheel(0, pixels), setTimeout(WHEEL_MS)]);
 
   /** A failure quotes the open dialog, which may say why its button is disabled. */

@@ -10,7 +10,7 @@ pytestmark = [pytest.mark.isolated("network"), pytest.mark.serial("java")]
 @pytest.mark.commit
 @pytest.mark.needs("root")
 def test_features() -> None:
-    with own_folder("/dev/shm"):  # The full disks are measured there, and the simulators write there too.
+    with own_folder("/dev/shm"):  # The test measures its free space, which the simulators would change.
         run_script("tests/store/features/features.py", EXCEPT="slow-readers,limits-silent")
 
 
